@@ -225,6 +225,8 @@ t.test('a misspelled resource to encrypt stops the start, and a reload', async (
     ['ingreses.networking.k8s.io', 'ingresses.networking.k8s.io'],
     ['networkpolicy.networking.k8s.io', 'networkpolicies.networking.k8s.io'],
     ['roles.rbac.k8s.io', 'roles.rbac.authorization.k8s.io'],
+    ['roles.rbac.authorization', 'roles.rbac.authorization.k8s.io'],
+    ['secrets.v1.core', 'secrets'],
     ['leases.coordination.k8s.oi', 'leases.coordination.k8s.io'],
     ['widgets', undefined],
   ] as const) {
