@@ -155,8 +155,13 @@ export function unusedPath(path: string): string {
 
 /** Reads a file; undefined if it does not exist. An unreadable file is an error. */
 export function readOptionalFile(path: string): string | undefined {
+  return readOptionalBytes(path)?.toString();
+}
+
+/** Like {@link readOptionalFile}, without decoding. */
+export function readOptionalBytes(path: string): Buffer | undefined {
   try {
-    return readFileSync(path, 'utf8');
+    return readFileSync(path);
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return undefined;
     throw new CommandError(`Cannot read ${path}: ${(error as Error).message}`);

@@ -10,8 +10,9 @@ import { realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isRecord } from '../../base/arguments/check-fields';
 import { hexDigest } from '../../base/digest';
+import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
-import { readOptionalFile, writePrivateFile } from './data-directory';
+import { readOptionalBytes, writePrivateFile } from './data-directory';
 
 export const SETTINGS_FILE = 'keelson-settings.json';
 
@@ -63,11 +64,11 @@ export function invalidSettings(dataDir: string, reason: string): CommandError {
 }
 
 function readSettingsFile(dataDir: string): SettingsFile {
-  const text = readOptionalFile(join(dataDir, SETTINGS_FILE));
-  if (text === undefined) return { flags: {} };
+  const bytes = readOptionalBytes(join(dataDir, SETTINGS_FILE));
+  if (bytes === undefined) return { flags: {} };
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = JSON.parse(decodeTextFile(bytes));
   } catch (error) {
     throw invalidSettings(dataDir, (error as Error).message);
   }

@@ -83,6 +83,24 @@ t.test('an edited file is obeyed, and an invalid one stops the start', (t) => {
   t.end();
 });
 
+t.test('a file from Windows is read, and a misspelled flag or a wrong encoding is not', (t) => {
+  const dataDir = t.testdir();
+  const write = (flags: object, encoding: BufferEncoding, mark = ''): void =>
+    writeFileSync(join(dataDir, SETTINGS_FILE), mark + JSON.stringify({ flags }), encoding);
+  const flags = { 'backup-dir': '/bäckups', 'backup-keep': '99' };
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    write(flags, encoding, '\ufeff');
+    t.has(start(dataDir).schedule, { directory: '/bäckups', keep: 99 });
+  }
+  write(flags, 'latin1');
+  t.throws(() => start(dataDir), /is invalid \(line 1: invalid UTF-8/);
+  for (const name of ['backupKeep', '--backup-keep', 'backups-keep']) {
+    write({ 'backup-dir': '/b', [name]: 99 }, 'utf8');
+    t.throws(() => start(dataDir), /is invalid.*should be "backup-keep"/);
+  }
+  t.end();
+});
+
 t.test('flags that cannot be stored are in force, and are stored later', (t) => {
   const dataDir = t.testdir();
   const plan = planBackups(dataDir, { backupDir: '/b' });

@@ -1,5 +1,6 @@
 /** The scheduled backups of one start: its flags, over those that the data directory remembers. */
 import { resolve } from 'node:path';
+import { isTypoOf } from '../../../base/arguments/typos';
 import { parseDurationMs } from '../../../base/encoding/go-duration';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { BACKUP_SETTINGS } from '../../cluster-settings';
@@ -74,6 +75,9 @@ function flagsOf({ backupDir, backupInterval, backupKeep }: BackupChoice): Store
 /** A user may have edited the file. */
 function choiceIn(flags: StoredFlags, dataDir: string): BackupChoice {
   const read = <T>(name: string, parse: (value: unknown) => T | undefined): T | undefined => {
+    // Ignoring it would end the backups, or delete some.
+    const typo = Object.keys(flags).find((each) => each !== name && isTypoOf(each, name));
+    if (typo !== undefined) throw invalidSettings(dataDir, `"${typo}" should be "${name}"`);
     if (flags[name] === undefined) return undefined;
     const parsed = parse(flags[name]);
     if (parsed === undefined) throw invalidSettings(dataDir, `bad value of "${name}"`);
@@ -88,7 +92,7 @@ function choiceIn(flags: StoredFlags, dataDir: string): BackupChoice {
       return ms > 0 && ms % 1_000 === 0 ? ms : undefined;
     }),
     backupKeep: read('backup-keep', (value) =>
-      Number.isInteger(value) && Number(value) >= BACKUP_SETTINGS.backupKeep.min
+      /^\d+$/.test(String(value)) && Number(value) >= BACKUP_SETTINGS.backupKeep.min
         ? Number(value)
         : undefined,
     ),
