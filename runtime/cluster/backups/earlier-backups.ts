@@ -10,8 +10,8 @@ import { EMPTY_REVISION } from './own-backups';
 type Settings = Pick<FirstStartOptions, 'clusterId' | 'name' | 'members'>;
 type Search = () => Promise<string | undefined>;
 
-/** The ID of a cluster, or of a copy of its directory. Other forms add a member's name. */
-const OWNER_OF_UP = /^[0-9a-f]{16}$/;
+/** The ID of a cluster, and that of a copied or moved directory. Other forms add a member's name. */
+const OWNER_OF_UP = /^[0-9a-f]{16}(-[0-9a-f]{16})?$/;
 
 /**
  * Returns a search for the newest backup with data. It can be repeated, since the directory may be
