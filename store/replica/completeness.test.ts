@@ -9,7 +9,7 @@ import type { Revision } from '../kv';
 import { NATIVE_CALLS } from '../test-support/call-decisions';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import type { ReplicaConfig } from './replica-options';
-import { serveStatusOnly, withLogin } from '../wire';
+import { openRemoteSnapshot, serveStatusOnly, withLogin } from '../wire';
 import { ClientConnection } from '../wire/client/client-connection';
 
 const key = utf8('a/b');
@@ -167,6 +167,10 @@ for (const peers of ['running', 'slow to dial back', 'down', 'silent']) {
       await t.rejects(run(read), /cannot know whether authentication is on/);
       t.notOk(late.replica!.mayServe);
       t.same(await servedAt(late), ['memberList', 'ping', 'status']);
+      const saver = simulator.process('saver');
+      const source = { network: withLogin(cluster.network.of(saver), {}), address: late.address };
+      const saving = { ...source, clock: saver.clock, serializable: true, silenceMs: 20_000 };
+      await t.rejects(run(openRemoteSnapshot(saving)), /is on.*keelson snapshot salvage/);
     } else await t.rejects(run(read), { code: 'STORE_AUTH_REFUSED' });
     t.same(cluster.failures, []);
   });

@@ -3,6 +3,7 @@
  * which authorizes every call, so a request that is added later cannot be open by accident.
  * Only the store's own client, and members for what they ask each other, get the store itself.
  */
+import { hasCode } from '../../../base/error';
 import type { Credentials } from '../../../base/ports/credentials';
 import { authRefused } from '../../auth';
 import { storeError, type StoreError } from '../../errors';
@@ -16,7 +17,7 @@ import type { ClientBody, Login, ServerBody } from '../messages';
 import type { LinkOrigin } from './link-origin';
 import { PeerAccess, type KnownMembers } from './peer-access';
 import type { SnapshotSource } from './served-snapshot';
-import { gapRefusal, type StateGate } from './state-gate';
+import { gapError, gapRefusal, type StateGate } from './state-gate';
 import type { ServedStore } from './watch-source';
 
 /** What requests may call. */
@@ -106,8 +107,12 @@ export class ConnectionAccess {
     return {
       openSnapshot: async (request) => {
         if (await this.#peer.isRebuilder(body)) return this.#store.openSnapshot(request);
+        if (!lacksUsers) return store.openSnapshot(request);
         // A snapshot has the log IDs, so the member must catch up to know who may have it.
-        return store.openSnapshot(lacksUsers ? { ...request, serializable: false } : request);
+        return store.openSnapshot({ ...request, serializable: false }).catch((error: unknown) => {
+          const gap = hasCode(error, 'RAFT_NO_LEADER') ? this.#gate?.gap() : undefined;
+          throw gap === undefined ? error : gapError(gap);
+        });
       },
     };
   }

@@ -33,7 +33,7 @@ const RULES: Record<Gap, { readonly reason: string; readonly served: typeof WITH
   unheard: {
     reason:
       'the member has reached no majority since its start, so it cannot know whether ' +
-      'authentication is on. Start its peers, or stop it and restore its directory',
+      'authentication is on. Start its peers, or stop it and run keelson snapshot salvage',
     served: WITHOUT_USERS,
   },
 };
@@ -48,7 +48,10 @@ export function gapRefusal(
   if (isTrusted && (gap === 'missedAuthentication' || gap === 'unheard')) return undefined;
   // `openStore` asks its own member whether it still has to join.
   if (isTrusted && gap === 'joining' && kind === 'memberList') return undefined;
-  const { reason, served } = RULES[gap];
-  if (served.includes(kind)) return undefined;
-  return storeError('RAFT_NO_LEADER', `Request rejected: ${reason}`);
+  return RULES[gap].served.includes(kind) ? undefined : gapError(gap);
+}
+
+/** Names the gap as the cause of a rejection. */
+export function gapError(gap: Gap): StoreError {
+  return storeError('RAFT_NO_LEADER', `Request rejected: ${RULES[gap].reason}`);
 }
