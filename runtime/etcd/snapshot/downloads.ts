@@ -14,13 +14,16 @@ import { NoScratchSpace, type ScratchDisk } from './scratch-file';
 const NO_SPACE_REMEDY =
   "Free space on the member's disk, or use keelson snapshot save, which needs none there.";
 
+/** gRPC shows a client's progress only once its buffer of up to 1.5 MiB has drained. */
+const STALLED_MS = 5 * 60_000;
+
 export interface DownloadParts {
   readonly disk: ScratchDisk;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** A download holds a temporary file after its reading has ended, so it has the same limits. */
+/** A download holds a temporary file after its reading has ended, so it has limits too. */
 export class Downloads {
   readonly #parts: DownloadParts;
   readonly #sorters = new Set<EntrySorter>();
@@ -45,7 +48,7 @@ export class Downloads {
   async *#etcdFile({ open, signal }: SnapshotDownload): AsyncGenerator<SnapshotPiece> {
     const { disk, clock, logger } = this.#parts;
     const onProgress = loggedProgress(clock, (line) => logger.info(line));
-    const { readingsMax, silenceMs, pieceBytes } = READING_LIMITS;
+    const { readingsMax, pieceBytes } = READING_LIMITS;
     if (this.#sorters.size >= readingsMax) {
       throw storeError('STORE_OVERLOADED', 'Too many concurrent snapshot downloads');
     }
@@ -63,7 +66,7 @@ export class Downloads {
           const blob = piece.subarray(at, at + pieceBytes);
           remainingBytes -= blob.length;
           onProgress('sending a snapshot', file.bytes - remainingBytes);
-          cancelTimeout = clock.after(silenceMs, () => void this.#release(sorter));
+          cancelTimeout = clock.after(STALLED_MS, () => void this.#release(sorter));
           yield { blob, remainingBytes };
           cancelTimeout();
           if (remainingBytes === 0 || this.#sorters.has(sorter)) continue;

@@ -252,7 +252,9 @@ t.test('a store that is sorted on disk', async (t) => {
     await t.rejects(download().next(), { code: 'STORE_OVERLOADED' });
     await leaving.return(undefined);
     t.equal(seen.openFiles, 3);
-    clock.advance(30_000);
+    clock.advance(150_000);
+    t.equal(seen.openFiles, 3, 'a link of 10 kB/s takes that long for one buffer');
+    clock.advance(150_000);
     t.equal(seen.openFiles, 0);
     for (const each of stalling) await t.rejects(each.next(), /idle/);
     const abort = new AbortController();

@@ -95,6 +95,22 @@ t.test('an idle reader holds the state for a bounded time', async (t) => {
   t.ok(await world.run(next.next()), 'there is room again');
 });
 
+t.test('a reader is not idle while a piece is on its way to it', async (t) => {
+  const { local, world } = await served('arriving', 200);
+  const link = { receivedBytes: 0 };
+  const snapshot = new ServedSnapshot(link);
+  await world.run(snapshot.open(local.kv, { serializable: true }));
+  await world.run(snapshot.read());
+  for (let i = 0; i < 8; i++) {
+    link.receivedBytes += 6;
+    await world.simulator.runFor(READING_LIMITS.silenceMs / 2);
+  }
+  t.equal(await codeOf(world.run(snapshot.read())), 'no failure');
+  link.receivedBytes += 6;
+  await world.simulator.runFor(2 * READING_LIMITS.silenceMs + 1_000);
+  t.equal(await codeOf(world.run(snapshot.read())), 'STORE_STOPPED');
+});
+
 t.test('a reader that never finishes is ended too', async (t) => {
   const { clock, simulator } = new Simulator('slow').process('replica');
   // Keeps the event loop busy, as in a real process.
@@ -136,7 +152,7 @@ t.test('a reader that disconnects releases the state', async (t) => {
 
 t.test('pieces are read one at a time, and only from an open snapshot', async (t) => {
   const { local } = await served('twice', 1);
-  const snapshot = new ServedSnapshot();
+  const snapshot = new ServedSnapshot({});
   t.equal(await codeOf(snapshot.read()), 'STORE_INVALID');
   await snapshot.open(local.kv, { serializable: true });
   const both = [snapshot.read(), snapshot.read()];

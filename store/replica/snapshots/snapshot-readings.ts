@@ -13,7 +13,7 @@ import type { WorkBudget } from '../maintenance/work-budget';
 export const READING_LIMITS = {
   readingsMax: 4,
   pieceBytes: 512 * 1024,
-  /** The idle timeout between a piece and the request for the next one. */
+  /** How long a reader may neither receive its piece nor ask for the next one. */
   silenceMs: 30_000,
   durationMs: 60 * 60 * 1_000,
   /** The time that a rebuilt member has to open its state and rejoin. */
@@ -163,7 +163,7 @@ class TimedReading implements SnapshotReading {
     return this.#source.estimatedBytes ?? 0;
   }
 
-  async next(): Promise<Uint8Array | undefined> {
+  async next(progress?: () => number | undefined): Promise<Uint8Array | undefined> {
     this.#cancelSilence();
     if (this.#ending !== undefined) {
       throw storeError('STORE_STOPPED', `Snapshot download aborted: ${this.#ending}`);
@@ -177,7 +177,7 @@ class TimedReading implements SnapshotReading {
       this.#owner.onError(error);
       throw error;
     } finally {
-      this.#cancelSilence = this.#expectReader();
+      this.#cancelSilence = this.#expectReader(progress);
     }
   }
 
@@ -185,11 +185,13 @@ class TimedReading implements SnapshotReading {
     this.#end('already closed');
   }
 
-  #expectReader(): Cancel {
+  #expectReader(progress?: () => number | undefined): Cancel {
     const { silenceMs } = READING_LIMITS;
     if (this.#ending !== undefined) return () => undefined;
+    const before = progress?.();
     return this.#clock.after(silenceMs, () => {
-      this.#end(`the client was idle for ${silenceMs} ms`);
+      if (progress?.() !== before) this.#cancelSilence = this.#expectReader(progress);
+      else this.#end(`the client was idle for ${silenceMs} ms`);
     });
   }
 

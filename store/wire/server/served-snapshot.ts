@@ -3,6 +3,7 @@
  * stops reading therefore costs one piece, and the store decides how long it holds the state.
  */
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import type { Link } from '../../../base/ports/network';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { ServerBody } from '../messages';
@@ -16,8 +17,11 @@ export interface SnapshotReading {
   readonly history?: Uint8Array | undefined;
   /** About how long all pieces are together; 0 or absent while that is unknown. */
   readonly estimatedBytes?: number;
-  /** The next piece; undefined at the end. One call at a time. */
-  next(): Promise<Uint8Array | undefined>;
+  /**
+   * The next piece; undefined at the end. One call at a time. The reader does not count as idle
+   * while `progress` rises.
+   */
+  next(progress?: () => number | undefined): Promise<Uint8Array | undefined>;
   /** Releases the state. Idempotent, and safe at any time. */
   close(): void;
 }
@@ -39,9 +43,14 @@ type Answer = Extract<ServerBody, { readonly kind: 'snapshot' }>;
 
 /** The snapshot download of one connection. */
 export class ServedSnapshot {
+  readonly #link: Pick<Link, 'receivedBytes'>;
   #reading: SnapshotReading | undefined;
   #isBusy = false;
   #isClosed = false;
+
+  constructor(link: Pick<Link, 'receivedBytes'>) {
+    this.#link = link;
+  }
 
   /** Starts a download, and closes the previous one. */
   open(source: SnapshotSource, request: SnapshotRequest): Promise<Answer> {
@@ -61,7 +70,7 @@ export class ServedSnapshot {
     return this.#alone(async () => {
       const reading = this.#reading;
       if (reading === undefined) throw refusal('no snapshot is open on this connection');
-      const bytes = await reading.next();
+      const bytes = await reading.next(() => this.#link.receivedBytes);
       const { revision, estimatedBytes = 0 } = reading;
       return { kind: 'snapshot', revision, bytes: bytes ?? EMPTY_BYTES, estimatedBytes };
     });

@@ -42,7 +42,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #context: ServerContext;
   readonly #cork: FrameCork;
   readonly #watches = new Map<number, ServerWatch>();
-  readonly #snapshot = new ServedSnapshot();
+  readonly #snapshot: ServedSnapshot;
   readonly #outbox: WatchOutbox;
   readonly #held: HeldResponses;
   readonly #split: SplitResponses;
@@ -57,6 +57,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#link = link;
     this.#context = context;
     this.#screen = new MessageScreen(link, context);
+    this.#snapshot = new ServedSnapshot(link);
     this.#held = new HeldResponses(link);
     this.#split = new SplitResponses(link);
     this.#cork = new FrameCork(link, {
