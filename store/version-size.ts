@@ -1,5 +1,5 @@
 /** The sizes of stored versions, which `keelson du` reads instead of their values. */
-import type { KeyRange, KeyValue } from './kv';
+import type { KeyRange, KeyValue, Revision } from './kv';
 
 /** One version of a key. */
 export interface VersionSize {
@@ -16,6 +16,8 @@ export interface SizesRequest {
   readonly isHistory: boolean;
   /** Skips newer versions of the key `range.start` in the history. 0 skips none. */
   readonly startRevision: number;
+  /** Leaves out all later changes. By default the latest, which is all that 0.9.0 reads. */
+  readonly revision?: Revision | undefined;
 }
 
 /** Versions in key order, and newest first. Even an empty page may have a next one. */

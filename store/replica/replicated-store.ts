@@ -304,7 +304,7 @@ export class ReplicatedStore implements ServedStore {
   }
 
   sizes(request: SizesRequest): Promise<SizesPage> {
-    return this.#checked(this.#options.state.current.events.sizes(request));
+    return this.#checked(this.#options.state.current.sizes(request));
   }
 
   get retained(): RetainedHistory {

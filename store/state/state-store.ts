@@ -17,6 +17,8 @@ import type { KeySelection } from '../lease';
 import { makeEncoders, META_KEYS } from '../mvcc';
 import type { AppliedRecord, Configuration, LeaseRecord, MemberTable, SweepQueue } from '../mvcc';
 import type { StoreTuning } from '../tuning';
+import type { SizesPage, SizesRequest } from '../version-size';
+import type { WriteId } from '../write-id';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
 import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
 import { choreQueue } from './chore-queue';
@@ -41,6 +43,7 @@ import type { ExportContent, StateExport } from './snapshot/state-export';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
 import { readTxn } from './read/read-txn';
 import { ReadViews } from './read/read-view';
+import { readSizes } from './read/version-sizes';
 import { StateChecks } from './integrity/state-checks';
 import { StateHashes } from './integrity/state-hashes';
 import type { StoredPosition } from './sweep/stored-position';
@@ -213,6 +216,11 @@ export class StateStore {
     return this.#source.auth;
   }
 
+  /** Whether the write has an outcome, so that no further attempt can take effect (S54). */
+  isDecided(writeId: WriteId): boolean {
+    return typeof this.#source.sessions.lookUp(writeId) === 'object';
+  }
+
   /** The layout on this member's disk. */
   schema(): number {
     return this.#position.schema;
@@ -233,6 +241,15 @@ export class StateStore {
   /** Evaluates a read-only transaction on the current state, with the same errors as apply. */
   read(txn: Txn): Promise<TxnResult> {
     return this.#views.use(() => readTxn(txn, this));
+  }
+
+  /** A page of the sizes of stored versions. */
+  sizes(request: SizesRequest): Promise<SizesPage> {
+    const { ranges, sweeper } = this;
+    const { location } = this.#engine;
+    return this.#views.use((view) =>
+      readSizes(request, { view, swept: sweeper.sweptView(view), ranges, location }),
+    );
   }
 
   /** See {@link Removal.slice}. */

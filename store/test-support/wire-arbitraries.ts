@@ -204,6 +204,7 @@ export const clientBody = fc.oneof(
   fc.record({ kind: kind('retainedList'), range, revision, limit: number }),
   fc.record({ kind: kind('retainedEvents'), range, revision, sub: fc.nat(), noPuts: fc.boolean() }),
   fc.record({ kind: kind('sizes'), range, isHistory: flag, startRevision: number }),
+  fc.record({ kind: kind('sizes'), range, isHistory: flag, startRevision: number, revision }),
 ) as fc.Arbitrary<ClientBody>;
 
 const event = fc.record({

@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { readAll } from '../../../store/engine';
-import type { Operation } from '../../../store/kv';
+import type { Kv, Operation } from '../../../store/kv';
 import { decodeHistory, NAMESPACE, namespaceBounds } from '../../../store/mvcc';
 import { at, put, remove } from '../../../store/state/test-support';
 import { SimReplicas } from '../../../store/test-support/sim-replicas';
@@ -55,6 +55,40 @@ t.test('counts across pages, and predicts what a compaction removes', async (t) 
   await run(kv.compact(revision));
   t.has(await du(), { compactableBytes: 0, total: { historyBytes: 25_000 } });
   t.equal(before - (await storedHistory()), report.compactableBytes);
+});
+
+/** A store of three pages, and a scan that has `disturb` run before each of its pages. */
+async function disturbedScan(t: Test, disturb: (kv: Kv, page: number) => Promise<unknown>) {
+  const { cluster, write, du } = await setUp(t, 1);
+  for (let i = 10; i < 60; i++)
+    await write(...Array.from({ length: 100 }, (_, j) => put(`a/${i}${100 + j}`, 'abc')));
+  await write(put('a/59100', 'def'));
+  const before = await du();
+  const { kv } = cluster.members[0]!.replica!;
+  const sizes = kv.sizes.bind(kv);
+  let pages = 0;
+  kv.sizes = (request) => disturb(kv, pages++).then(() => sizes(request));
+  return { before, du };
+}
+
+const writeTo = (kv: Kv, ...success: Operation[]) => kv.txn({ compare: [], success, failure: [] });
+
+t.test('all pages are of one revision', async (t) => {
+  const { before, du } = await disturbedScan(t, (kv, page) =>
+    writeTo(kv, remove(`a/5${page}`, `a/5${page + 1}`), put(`z${page}`, ''), put('a/59100', '')),
+  );
+  t.strictSame({ ...(await du()), member: before.member }, before);
+});
+
+t.test('a scan begins again if its revision is compacted, but not for ever', async (t) => {
+  let disturbedPages = 3;
+  const { du } = await disturbedScan(t, async (kv, page) => {
+    if (page < 2 || page >= disturbedPages) return;
+    await kv.compact((await writeTo(kv, put('a/0', 'abc'))).revision);
+  });
+  t.has(await du(), { total: { keys: 5_001, historyVersions: 0 } });
+  disturbedPages = Infinity;
+  await t.rejects(du(), { code: 'STORE_COMPACTED', message: /Measure a prefix/ });
 });
 
 t.test('a full store names the command, and can drop all its history', async (t) => {

@@ -1,12 +1,13 @@
 /** What fills a running store or a backup: the data of `keelson du`. */
 import { prefixRangeEnd } from '../../../base/encoding/bytes';
+import { hasCode } from '../../../base/error';
 import { RealClock } from '../../../base/node';
 import type { Clock } from '../../../base/ports/clock';
 import { hasAlarm } from '../../../store/alarm';
 import type { OnProgress } from '../../../store/backup/progress';
 import { mergeChunks, type Chunks } from '../../../store/engine';
 import { isStoreError, storeError } from '../../../store/errors';
-import type { KeyRange, MemberStatus } from '../../../store/kv';
+import type { KeyRange, MemberStatus, Revision } from '../../../store/kv';
 import { sizeOf, type SizesPage, type VersionSize } from '../../../store/version-size';
 import { askEndpoint, askMembers, Questions } from '../../../store/wire';
 import type { StoreAccess } from '../../client/store-access';
@@ -17,7 +18,7 @@ import { tally, type UsageQuery, type UsageSummary } from './tally';
 
 /** The output of `keelson du --json`. */
 export interface UsageReport extends UsageSummary {
-  /** When the scan began. In a running store, each key counts as it is when the scan passes it. */
+  /** No later change counts. History that is compacted during the scan may be missing. */
   readonly revision: number;
   readonly compactRevision: number;
   /** The member that was read; absent for a backup. `diskBytes` covers its whole state. */
@@ -36,12 +37,31 @@ interface ScanOptions extends UsageQuery {
 
 const STATUS_TIMEOUT_MS = 3_000;
 const PAGE_TIMEOUT_MS = 30_000;
+const SCANS_MAX = 3;
+const OVERTAKEN =
+  `A compaction overtook each of ${SCANS_MAX} scans. Measure a prefix, or save a snapshot and ` +
+  'pass it to keelson du --backup';
 
 /** Scans the most current member that responds, and the next one if that fails. */
 export async function storeUsage(
-  { network, endpoints }: Pick<StoreAccess, 'network' | 'endpoints'>,
+  access: Pick<StoreAccess, 'network' | 'endpoints'>,
   options: ScanOptions = {},
   clock: Clock = new RealClock(),
+): Promise<UsageReport> {
+  for (let scan = 0; scan < SCANS_MAX; scan++) {
+    try {
+      return await scanCurrentRevision(access, options, clock);
+    } catch (error) {
+      if (!hasCode(error, 'STORE_COMPACTED')) throw error;
+    }
+  }
+  throw storeError('STORE_COMPACTED', OVERTAKEN);
+}
+
+async function scanCurrentRevision(
+  { network, endpoints }: Pick<StoreAccess, 'network' | 'endpoints'>,
+  options: ScanOptions,
+  clock: Clock,
 ): Promise<UsageReport> {
   const responses = await Promise.all(
     endpoints.map((address) => askEndpoint({ network, clock }, address, STATUS_TIMEOUT_MS)),
@@ -64,7 +84,9 @@ export async function storeUsage(
     try {
       return await scanMember(questions, named, options);
     } catch (error) {
-      if (!isStoreError(error) || error.code === 'STORE_AUTH_REFUSED') throw error;
+      if (!isStoreError(error) || ['STORE_AUTH_REFUSED', 'STORE_COMPACTED'].includes(error.code)) {
+        throw error;
+      }
       problems.push(error.message);
     } finally {
       questions.close('done');
@@ -104,6 +126,7 @@ async function scanMember(
           isHistory,
           range: { start: next.start, end },
           startRevision: next.startRevision,
+          revision: revision as Revision,
         },
         'sizes',
       );

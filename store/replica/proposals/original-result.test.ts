@@ -62,6 +62,22 @@ function randomTxn(random: Random, revision: number, depth = 0): Txn {
   return { compare: some(compare), success, failure: some(operation) };
 }
 
+t.test('a repeat gets its result although the range has grown beyond the limits', async (t) => {
+  const { world, kv, attempts } = await setUp('refilled');
+  const range = { start: utf8('k'), end: utf8('l') };
+  const flags = { revision: 0 as Revision, keysOnly: false, countOnly: false, limit: 0 };
+  const reads = Array<Operation>(70).fill({ kind: 'range', range, ...flags });
+  const txn = txnOf(...reads, { kind: 'deleteRange', range, withPrevious: true });
+  await world.run(kv.txn(txnOf(put('k', 'small'))));
+  const [first, repeat] = attempts();
+  const result = await world.run(kv.txn(txn, first));
+  await world.run(kv.txn(txnOf(put('k', 'x'.repeat(1_000_000)))));
+  const text = (value: unknown): string => JSON.stringify(value, bytesAsText);
+  t.equal(text(await world.run(kv.txn(txn, repeat))), text(result));
+  const [, unapplied] = attempts();
+  await t.rejects(world.run(kv.txn(txn, unapplied)), /returns more than/);
+});
+
 t.test('random transactions repeat with their original results', async (t) => {
   const { world, kv, attempts } = await setUp('random');
   const random = new SeededRandom('original result');

@@ -73,6 +73,8 @@ export async function prepareTxn(
   state: ServedState,
   attempt: WriteAttempt,
 ): Promise<void> {
+  // The repeat is not evaluated, and its result comes from the history.
+  if (attempt.writeId !== undefined && state.current.isDecided(attempt.writeId)) return;
   const { counter } = state.current;
   const ranges: KeyRange[] = [];
   if (!counter.isBuilt) needsOfTxn(txn, ({ range }) => ranges.push(range));

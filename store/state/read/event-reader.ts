@@ -17,13 +17,11 @@ import {
   type Bounds,
   type RevisionLogRecord,
 } from '../../mvcc';
-import type { SizesPage, SizesRequest } from '../../version-size';
 import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
 import type { Sweeper } from '../sweep/sweeper';
 import { eventSize, EventValues } from './event-values';
 import { hashHistory } from './history-hash';
 import type { ReadView, ViewSource } from './read-view';
-import { readSizes } from './version-sizes';
 
 /** A revision whose events a sweep has yet to write. */
 export interface SweepObstacle {
@@ -128,13 +126,6 @@ export class EventReader {
       const hash = await hashHistory({ engine: this.#engine, view, swept, revision });
       return { revision, hash, currentRevision, compactRevision };
     });
-  }
-
-  /** A page of the sizes of stored versions. */
-  sizes(request: SizesRequest): Promise<SizesPage> {
-    return this.#views.use((view) =>
-      readSizes(request, this.#sweeper.sweptView(view), view, this.#engine.location),
-    );
   }
 
   async #read(

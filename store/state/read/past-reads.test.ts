@@ -113,7 +113,7 @@ t.test('no read of 1,000 keys takes a trip for each few of them', async (t) => {
       'old count': () => ranges.count(ALL, old),
       events: () => events.read(old),
       hash: () => events.historyHash(at(0)),
-      sizes: () => events.sizes({ range: ALL, isHistory: true, startRevision: at(0) }),
+      sizes: () => store.sizes({ range: ALL, isHistory: true, startRevision: at(0) }),
       backup: () => backUp(store),
       "a lease's keys": () => store.attachedKeys(LEASE),
     };

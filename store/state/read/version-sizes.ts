@@ -1,34 +1,49 @@
 /** Reads a page of version sizes. Nothing is held between pages, so a scan pins no disk space. */
 import { copyBytes } from '../../../base/encoding/bytes';
-import { decodeCurrent, decodeHistory } from '../../mvcc';
+import { decodeHistory } from '../../mvcc';
 import { isCompacted, sizeOf } from '../../version-size';
-import type { SizesPage, SizesRequest, VersionSize } from '../../version-size';
+import type { SizesPage, SizesRequest, StoredVersion, VersionSize } from '../../version-size';
 import type { SweptView } from '../sweep/swept-view';
+import type { RangeReader } from './range-reader';
 import type { ReadView } from './read-view';
 
-/** The event loop has a turn between two chunks of the page. */
+/** What a page is read from. */
+export interface SizesSource {
+  readonly view: ReadView;
+  readonly swept: SweptView;
+  readonly ranges: Pick<RangeReader, 'walk'>;
+  readonly location: string;
+}
+
+/** Fails with `STORE_COMPACTED` if the current versions of the revision are gone. */
 export async function readSizes(
-  { range, isHistory, startRevision }: SizesRequest,
-  swept: SweptView,
-  { compactRevision, tuning }: ReadView,
-  location: string,
+  request: SizesRequest,
+  { view, swept, ranges, location }: SizesSource,
 ): Promise<SizesPage> {
+  const { range, isHistory, startRevision, revision = view.revision } = request;
+  const { compactRevision, tuning } = view;
   const versions: VersionSize[] = [];
   const left = { ...tuning.sizesPage };
-  const chunks = isHistory ? swept.history(range, startRevision) : swept.current(range);
-  for await (const chunk of chunks) {
-    for (const entry of chunk) {
-      const stored = (isHistory ? decodeHistory : decodeCurrent)(location, entry.key, entry.value);
-      const { value, modRevision } = stored.keyValue;
-      // The key may share its buffer with the value.
-      const key = copyBytes(stored.keyValue.key);
-      if (Math.min(left.records--, left.keyBytes, left.valueBytes) <= 0) {
-        return { compactRevision, versions, next: { start: key, startRevision: modRevision } };
-      }
-      left.keyBytes -= key.length;
-      left.valueBytes -= value.length;
-      if (!isCompacted(stored, compactRevision)) versions.push({ ...sizeOf(stored), key });
+  let next: SizesPage['next'];
+  const take = (stored: StoredVersion): boolean => {
+    const { value, modRevision } = stored.keyValue;
+    // The key may share its buffer with the value.
+    const key = copyBytes(stored.keyValue.key);
+    if (Math.min(left.records--, left.keyBytes, left.valueBytes) <= 0) {
+      next = { start: key, startRevision: modRevision };
+      return false;
     }
-  }
-  return { compactRevision, versions, next: undefined };
+    left.keyBytes -= key.length;
+    left.valueBytes -= value.length;
+    const size = { ...sizeOf(stored), key };
+    if (size.endRevision <= revision && !isCompacted(stored, compactRevision)) versions.push(size);
+    return true;
+  };
+  if (isHistory) {
+    // The event loop has a turn between two chunks.
+    for await (const chunk of swept.history(range, startRevision)) {
+      if (!chunk.every(({ key, value }) => take(decodeHistory(location, key, value)))) break;
+    }
+  } else await ranges.walk(range, revision, (keyValue) => take({ keyValue }));
+  return { compactRevision, versions, next };
 }

@@ -94,7 +94,7 @@ async function runSeed(seed: number): Promise<number> {
       expectSame(what, await outcome(read(store)), await outcome(read(plain.store)));
     await both('a list', (each) => each.ranges.list(range, { revision, withCount: true }));
     await both('a hash', (each) => each.events.historyHash(revision));
-    await both('sizes', (each) => each.events.sizes({ range, isHistory: true, startRevision: 0 }));
+    await both('sizes', (each) => each.sizes({ range, isHistory: true, startRevision: 0 }));
     await both('a watch', (each) => each.events.read(revision).then(() => 'starts'));
     const { retainedRevision, eventsRevision } = store.retainer.reach();
     await both('a backup', backupOf);

@@ -68,7 +68,7 @@ async function compareReads(commands: Commands, random: SeededRandom, stores: St
     await both('count', (s) => s.ranges.count(range, revision));
     await both('history hash', (s) => s.events.historyHash(revision));
     for (const isHistory of [false, true]) {
-      await both('sizes', (s) => s.events.sizes({ range, isHistory, startRevision: revision }));
+      await both('sizes', (s) => s.sizes({ range, isHistory, startRevision: revision }));
     }
     await both('get', (s) => s.ranges.get(key, revision));
   }
