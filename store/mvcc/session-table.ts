@@ -6,8 +6,8 @@
  * Sessions with few writes and established ones are evicted separately, each the least recently
  * used first. A flood of short-lived clients therefore only displaces its own kind.
  *
- * Unlike the rest of the state, the table changes in place while a batch is evaluated. So no response
- * comes from it, except through apply. A batch that fails to be written ends the process.
+ * Unlike the rest of the state, the table changes in place while a batch is evaluated. So only
+ * apply responds from it, and a batch that fails to be written ends the process.
  */
 import { assert } from '../../base/assert';
 import {

@@ -245,11 +245,7 @@ export class StateStore {
 
   /** A page of the sizes of stored versions. */
   sizes(request: SizesRequest): Promise<SizesPage> {
-    const { ranges, sweeper } = this;
-    const { location } = this.#engine;
-    return this.#views.use((view) =>
-      readSizes(request, { view, swept: sweeper.sweptView(view), ranges, location }),
-    );
+    return this.#views.use((view) => readSizes(request, view, this, this.#engine.location));
   }
 
   /** See {@link Removal.slice}. */

@@ -10,7 +10,7 @@ import { EMPTY_REVISION } from './own-backups';
 type Settings = Pick<FirstStartOptions, 'clusterId' | 'name' | 'members'>;
 type Search = () => Promise<string | undefined>;
 
-/** The ID of a cluster, and that of a copied or moved directory. Other forms add a member's name. */
+/** A cluster's ID, and that of a copied or moved directory. Other forms add a member's name. */
 const OWNER_OF_UP = /^[0-9a-f]{16}(-[0-9a-f]{16})?$/;
 
 /**

@@ -3,22 +3,22 @@ import { copyBytes } from '../../../base/encoding/bytes';
 import { decodeHistory } from '../../mvcc';
 import { isCompacted, sizeOf } from '../../version-size';
 import type { SizesPage, SizesRequest, StoredVersion, VersionSize } from '../../version-size';
-import type { SweptView } from '../sweep/swept-view';
+import type { Sweeper } from '../sweep/sweeper';
 import type { RangeReader } from './range-reader';
 import type { ReadView } from './read-view';
 
 /** What a page is read from. */
 export interface SizesSource {
-  readonly view: ReadView;
-  readonly swept: SweptView;
+  readonly sweeper: Pick<Sweeper, 'sweptView'>;
   readonly ranges: Pick<RangeReader, 'walk'>;
-  readonly location: string;
 }
 
 /** Fails with `STORE_COMPACTED` if the current versions of the revision are gone. */
 export async function readSizes(
   request: SizesRequest,
-  { view, swept, ranges, location }: SizesSource,
+  view: ReadView,
+  { ranges, sweeper }: SizesSource,
+  location: string,
 ): Promise<SizesPage> {
   const { range, isHistory, startRevision, revision = view.revision } = request;
   const { compactRevision, tuning } = view;
@@ -41,7 +41,7 @@ export async function readSizes(
   };
   if (isHistory) {
     // The event loop has a turn between two chunks.
-    for await (const chunk of swept.history(range, startRevision)) {
+    for await (const chunk of sweeper.sweptView(view).history(range, startRevision)) {
       if (!chunk.every(({ key, value }) => take(decodeHistory(location, key, value)))) break;
     }
   } else await ranges.walk(range, revision, (keyValue) => take({ keyValue }));
