@@ -188,6 +188,12 @@ function createTransport(
     runs: new PeerRuns({ log: wal.log, clock, logger }),
     peers: withConfiguredAddresses(options, peersOf(machine.table, configuredMembers(options))),
     isRemovedMember: (id) => machine.table.removed.has(id),
+    // One that also names a present member is shared, and a new member may have it too.
+    isRemovedCertificate: (names) => {
+      const ids = names.map(options.idOf);
+      const { members, removed } = machine.table;
+      return ids.some((id) => removed.has(id)) && !ids.some((id) => members.has(id));
+    },
     isMutuallyAuthenticated,
     storeSchema: SCHEMA,
     storeSchemaMax: SCHEMA_MAX,

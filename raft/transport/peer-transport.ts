@@ -59,6 +59,8 @@ export interface PeerTransportOptions
   readonly address?: string;
   /** Whether a member was removed; it is notified when it connects (R56). Default: false. */
   readonly isRemovedMember?: (id: MemberId) => boolean;
+  /** Whether a certificate with these DNS names is a removed member's (N6). Default: false. */
+  readonly isRemovedCertificate?: (names: readonly string[]) => boolean;
   /** Called when a peer reports that this member was removed. */
   readonly onDismissed?: (message: string) => void;
   /** Receives application data from peers (N10). The bytes are a view on the frame. */
@@ -317,6 +319,7 @@ export class PeerTransport implements Transport {
     const id = hello.memberId as MemberId;
     const receiver = this.#receiver;
     if (receiver === undefined || hello.address === '' || this.#wasRemoved(id)) return undefined;
+    if (this.#options.isRemovedCertificate?.(link.peerNames) === true) return undefined;
     if (id === this.#own.identity.memberId || !this.#hasRoomForNewcomer()) return undefined;
     // The cluster's CA signed its certificate, so accept the name in it.
     const name = link.peerNames[0] ?? '';

@@ -9,6 +9,9 @@ import t, { type Test } from 'tap';
 import { WebSocket } from 'ws';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { createAuthority, issueCertificate } from '../../../base/node';
+import { RELEASE_NUMBER } from '../../../base/releases';
+import { encodeHello, PROTOCOL_VERSIONS } from '../../../raft/transport/codec';
+import { memberIdOf } from '../../data-dir/data-directory';
 import {
   createNetwork,
   startRaftNode,
@@ -90,6 +93,45 @@ t.test('over TLS, a member joins by snapshot and a foreign CA stays out', async 
   await t.rejects(start('c', { tls: await issue('b') }), /lacks .* DNS:c, DNS:raft/);
   await t.rejects(start('c', { tls: { ...tls, key: (await issue('c')).key } }), /does not belong/);
   await t.rejects(start('c', { tls: { ...tls, ca: 'ca.pem' } }), /"tls.ca" must be the content/);
+});
+
+t.test("a removed member's certificate is accepted under no other ID (N6)", async (t) => {
+  const { members, start } = await setUp(t, ['a', 'b']);
+  const issue = await issuer();
+  const address = members['a']!;
+  const a = await start('a', { members: { a: address }, tls: await issue('a', 'raft') });
+  await start('b', { join: true, tls: await issue('b', 'raft') });
+  await a.addMember('b', members['b']!, { learner: true });
+  await a.removeMember('b');
+  const clusterId = memberIdOf('cluster', 'raft');
+  const isGreeted = async (newId: string, ...names: string[]): Promise<boolean> => {
+    const hello = encodeHello({
+      versionMin: PROTOCOL_VERSIONS.min,
+      versionMax: PROTOCOL_VERSIONS.max,
+      release: RELEASE_NUMBER,
+      clusterId,
+      memberId: memberIdOf(clusterId, newId),
+      expectedPeerId: memberIdOf(clusterId, 'a'),
+      logId: memberIdOf('log', newId),
+      incarnation: 1,
+      storeSchema: 1001,
+      address: members['b']!,
+    });
+    const network = createNetwork({ tls: await issue(...names, 'raft') });
+    return new Promise((resolve) => {
+      const link = network.dial(address, 'raft', {
+        onOpen: () => void link.send(hello),
+        onFrame: () => {
+          resolve(true);
+          link.close(1000, 'done');
+        },
+        onClose: () => resolve(false),
+      });
+    });
+  };
+  t.notOk(await isGreeted('x', 'b'));
+  t.ok(await isGreeted('c', 'c'), 'a member that joined unseen');
+  t.ok(await isGreeted('d', 'a', 'b', 'd'), 'with a certificate that all share');
 });
 
 t.test('a directory is reopened by its own member only, and only if it is whole', async (t) => {
