@@ -5,7 +5,7 @@ import { CommandError } from '../../base/failure';
 import { readMemberFile } from '../data-dir/member-file';
 import { etcdPaths, replacedPath } from '../etcd/member/identity';
 import { etcdDigestOf } from '../etcd/member/other-data';
-import { hasEtcdWal } from '../etcd/snapshot/stopped-etcd';
+import { hasEtcdServed } from '../etcd/snapshot/takeover';
 import { hasRun } from './offline-member';
 
 /**
@@ -39,7 +39,7 @@ export async function findMemberDirectory(source: string): Promise<string | unde
  * shutdown. Unlike a backup, it has every revision that the clients have seen.
  */
 export async function isTakeover(source: string): Promise<boolean> {
-  return (await findMemberDirectory(source)) === undefined && hasEtcdWal(source);
+  return (await findMemberDirectory(source)) === undefined && hasEtcdServed(source);
 }
 
 function isMember(directory: string): boolean {

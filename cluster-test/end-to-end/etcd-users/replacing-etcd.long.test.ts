@@ -293,7 +293,7 @@ t.test(
     await writer.check();
 
     let before = await contentOf(world, first);
-    const checkData = async (step: string, running = urls) => {
+    const checkData = async (step: string, running = urls, keepsHistory = true) => {
       await writer.check();
       const acknowledged = [...writer.acknowledged];
       const now = await contentOf(world, first);
@@ -305,7 +305,9 @@ t.test(
         [],
         `${step}: all ${acknowledged.length} writes are stored`,
       );
-      t.strictSame(await contentOf(world, first, before.revision), before, `${step}: same history`);
+      const past = contentOf(world, first, before.revision);
+      if (keepsHistory) t.strictSame(await past, before, `${step}: same history`);
+      else await t.rejects(past, /compacted/, `${step}: no revision comes again`);
       for (const url of running.slice(1)) {
         t.strictSame(await contentOf(world, url, now.revision), now, `${step}: the members agree`);
       }
@@ -339,7 +341,7 @@ t.test(
     );
     await follow(world, RECOVERY, 1);
     await t.rejects(runOnLost('keelson etcd'), { code: 10 }, 'an old member is dismissed');
-    await checkData('recovered', [first]);
+    await checkData('recovered', [first], false);
     for (const index of [1, 2]) {
       const prelude = `NAME=Host${index}.example PEER_URL=${peerUrls[index]}`;
       await follow(world, RECOVERY, 2, { prelude, added: members[index]! });
@@ -352,10 +354,9 @@ t.test(
     await checkData('three members again');
 
     await makeFirstLeader();
-    const prelude = [
-      'PASSWORD=secret',
-      'command -v etcdutl || etcdutl() { etcdctl "$@"; }',
-    ].join('\n');
+    const prelude = ['PASSWORD=secret', 'command -v etcdutl || etcdutl() { etcdctl "$@"; }'].join(
+      '\n',
+    );
     for (const step of [1, 2]) await follow(world, BACK, step, { prelude });
     const ids = await Promise.all(members.map(convertCopy));
     t.same(ids, [ids[0], ids[0], ids[0]], "etcdutl's restores convert to one cluster");

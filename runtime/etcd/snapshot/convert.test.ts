@@ -1,5 +1,5 @@
 /** `keelson snapshot restore` of files that the etcd on PATH wrote, judged by that etcd. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
@@ -350,7 +350,18 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     const unasked = { ...options, skipHashCheck: false };
     await t.rejects(restoreMember(etcdDirectory, unasked), /add --skip-hash-check/);
     const database = join(etcdDirectory, 'member/snap/db');
+    const unused = newPath();
+    const restoreInEtcd = ['snapshot', 'restore', empty, `--data-dir=${unused}`];
+    const program = spawnSync('etcdutl', ['version']).status === 0 ? 'etcdutl' : 'etcdctl';
+    execFileSync(program, restoreInEtcd, { stdio: 'pipe' });
+    const used = newPath();
+    cpSync(unused, used, { recursive: true });
+    const resumed = await startEtcd('etcd', [`--data-dir=${used}`]);
+    execFileSync('etcdctl', ['--endpoints', resumed.url, 'put', 'key', 'value']);
+    await resumed.close('SIGTERM');
     for (const [source, flags, history] of [
+      [unused, [], 'History is not kept'],
+      [used, [], 'History is kept'],
       [etcdDirectory, [], 'History is kept'],
       [database, [], 'History is kept'],
       [etcdDirectory, ['--mark-compacted'], 'History is not kept'],

@@ -3,7 +3,7 @@
  * its WAL, and commits `db` later, at the latest when it shuts down.
  */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 
 /** The database in etcd's data directory, or in its `member` or `snap` folder. */
@@ -15,20 +15,17 @@ export function findDatabase(directory: string): string {
   );
 }
 
-/** Whether `source` is a directory of etcd, or its `db` file, with the WAL beside it. */
-export function hasEtcdWal(source: string): boolean {
-  if (!existsSync(source)) return false;
-  const path = statSync(source).isDirectory() ? databaseIn(source) : source;
-  if (path === undefined || basename(path) !== 'db') return false;
-  return walOf(path).names.some((name) => name.endsWith('.wal'));
-}
-
-function databaseIn(directory: string): string | undefined {
+/** Like {@link findDatabase}, but undefined if there is none. */
+export function databaseIn(directory: string): string | undefined {
   const paths = ['member/snap/db', 'snap/db', 'db'].map((name) => join(directory, name));
   return paths.find((path) => existsSync(path));
 }
 
-function walOf(database: string): { readonly wal: string; readonly names: readonly string[] } {
+/** The folder of the WAL that belongs to a database, and its files. */
+export function walOf(database: string): {
+  readonly wal: string;
+  readonly names: readonly string[];
+} {
   const wal = join(dirname(realpathSync(database)), '..', 'wal');
   return { wal, names: existsSync(wal) ? readdirSync(wal) : [] };
 }
