@@ -17,7 +17,9 @@ import type { AuthorizationAttributes } from '../auth';
 import { ConfigError, parseConfig, type ConfigField, type Warn } from '../machinery/config-field';
 import { invalidField, requiredField } from '../machinery/field-error';
 import { dnsSubdomainProblems } from '../machinery/name-validation';
+import type { Builtin } from '../storage';
 import { resourceFields, ruleFields } from './rule-fields';
+import { checkResources, checkVerbs, type NameContext } from './rule-names';
 
 const LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 const STAGES = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
@@ -73,7 +75,11 @@ export class AuditPolicy {
 }
 
 /** Reads the file; throws a `ConfigError`. Most unknown fields are only warned of. */
-export function parseAuditPolicy(text: string, warn?: Warn): AuditPolicy {
+export function parseAuditPolicy(
+  text: string,
+  warn?: Warn,
+  builtins: readonly Builtin[] = [],
+): AuditPolicy {
   const form = { apiVersion: 'audit.k8s.io/v1', kind: 'Policy' };
   const names = ['metadata', 'rules', 'omitStages', 'omitManagedFields'] as const;
   const policy = parseConfig(text, { types: [form], isLenient: true, warn }, ...names);
@@ -82,20 +88,25 @@ export function parseAuditPolicy(text: string, warn?: Warn): AuditPolicy {
     omitStages: stagesOf(policy.omitStages),
     omitManagedFields: policy.omitManagedFields.flag() ?? false,
   };
-  const rules = policy.rules.items().map((rule) => ruleOf(rule, common));
+  const rules = policy.rules.items().map((rule) => ruleOf(rule, common, { builtins, warn }));
   if (rules.length === 0) policy.rules.refuse(requiredField('rules', ''));
   return new AuditPolicy(rules);
 }
 
-function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): AuditRule {
+function ruleOf(
+  field: ConfigField,
+  common: Omit<AuditDecision, 'level'>,
+  names: NameContext,
+): AuditRule {
   const rule = ruleFields(field);
   const namespaces = rule.namespaces.texts();
-  const resources = rule.resources.items().map(resourceRuleOf);
+  const resources = rule.resources.items().map((item) => resourceRuleOf(item, names));
   const nonResourceUrls = rule.nonResourceURLs.items().map(urlPatternOf);
   if (nonResourceUrls.length > 0 && resources.length + namespaces.length > 0) {
     const why = 'a rule cannot apply to both regular resources and non-resource URLs';
     throw new ConfigError(`${rule.nonResourceURLs.path}: ${why}`);
   }
+  checkVerbs(rule.verbs, resources.length + namespaces.length > 0, names.warn);
   return {
     decision: {
       level: rule.level.choice(LEVELS),
@@ -111,7 +122,7 @@ function ruleOf(field: ConfigField, common: Omit<AuditDecision, 'level'>): Audit
   };
 }
 
-function resourceRuleOf(field: ConfigField): ResourceRule {
+function resourceRuleOf(field: ConfigField, names: NameContext): ResourceRule {
   const { group, resources, resourceNames } = resourceFields(field);
   const rule = {
     group: groupOf(group),
@@ -121,6 +132,7 @@ function resourceRuleOf(field: ConfigField): ResourceRule {
   if (rule.resourceNames.length > 0 && rule.resources.length === 0) {
     resources.refuse(requiredField(resources.path, 'resourceNames needs at least one resource'));
   }
+  checkResources({ group, resources }, rule.group, names);
   return rule;
 }
 

@@ -8,7 +8,7 @@ import { invalidField } from '../machinery/field-error';
 import { groupResourceName, type GroupResource } from '../machinery/object';
 
 /** A built-in resource of any Kubernetes version. */
-interface Builtin extends GroupResource {
+export interface Builtin extends GroupResource {
   readonly kind: string;
 }
 
@@ -52,7 +52,8 @@ export function checkSpelling(name: string, builtins: readonly Builtin[]): void 
   );
 }
 
-function isNearMiss(name: string, builtin: Builtin): boolean {
+/** Whether a name such as `secret` or `*.rbac`, which is not built in, stands for this resource. */
+export function isNearMiss(name: string, builtin: Builtin): boolean {
   const [resource = ''] = name.split('.');
   // kubectl takes a version before the group.
   const group = groupOf(name).replace(/^v\d+((alpha|beta)\d+)?\./, '');

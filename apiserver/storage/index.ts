@@ -11,7 +11,7 @@ export {
 } from './selection-predicate';
 export { continueExpired, translated } from './errors';
 export { KvStorage } from './kv-storage';
-export { checkSpelling } from './encrypted-resources';
+export { checkSpelling, isNearMiss, type Builtin } from './encrypted-resources';
 export { Encryption } from './encryption';
 export { parseEncryptionConfig } from './encryption-config';
 export {

@@ -16,6 +16,7 @@ import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
 import { AuditFile, openAuditPath } from './audit-file';
 import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
+import { readBuiltinResources } from './builtin-resources';
 import { loadConfigFile } from './config-file';
 
 const QUEUE = {
@@ -82,6 +83,8 @@ function streamWriter(fd: number): Writer {
 export function loadAuditPolicy(options: ApiFileOptions, warn?: Warn): AuditPolicy | undefined {
   const { auditPolicyFile: file } = options;
   if (file === undefined) return undefined;
+  const parse = (text: string, warnOfFile: Warn): AuditPolicy =>
+    parseAuditPolicy(text, warnOfFile, readBuiltinResources());
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
-  return loadConfigFile('audit policy', file, parseAuditPolicy, warn);
+  return loadConfigFile('audit policy', file, parse, warn);
 }

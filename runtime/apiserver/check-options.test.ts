@@ -101,6 +101,60 @@ t.test('an unknown field of an audit rule that resembles none is only warned of'
   t.end();
 });
 
+t.test('a near miss of a built-in name in an audit rule is an error', (t) => {
+  const of = (group: string, names: string) =>
+    `resources: [{group: "${group}", resources: [${names}]}]`;
+  const warningsOf = (rule: string): string[] => {
+    const warnings: string[] = [];
+    const limits = { auditLogMaxsize: 1, auditLogMaxbackup: 0 };
+    checkApiFiles({ ...limits, auditPolicyFile: file(policy(rule)) }, (message) =>
+      warnings.push(message),
+    );
+    return warnings;
+  };
+  for (const [rule, meant] of [
+    [of('', 'secret'), 'secrets'],
+    [of('', 'Secrets'), 'secrets'],
+    [of('', 'secrets.v1'), 'secrets'],
+    [of('', '"secrets, configmaps"'), 'secrets'],
+    [of('', 'serviceaccount/token'), 'serviceaccounts'],
+    [of('*', 'Secret'), 'secrets'],
+    [of('networking.k8s.io', 'ingress'), 'ingresses'],
+    [of('v1', 'secrets'), ''],
+    [of('core', ''), ''],
+    [of('app', '"*"'), 'apps'],
+    [of('rbac', 'roles'), 'rbac.authorization.k8s.io'],
+    ['verbs: [POST]', 'post'],
+    ['verbs: [deleteCollection]', 'deletecollection'],
+    [`verbs: [POST], ${of('', 'secrets')}`, 'create'],
+    ['verbs: [put], namespaces: [a]', 'update'],
+  ] as const) {
+    t.throws(() => warningsOf(rule), { message: `Did you mean "${meant}"` }, rule);
+  }
+  for (const rule of [
+    of('', 'secrets, pods/log, "pods/*", "*/status", "*", users, bindings, componentstatuses'),
+    of('*', 'secrets, widgets, modes'),
+    of('extensions', 'deployments, ingresses, networkpolicies, podsecuritypolicies'),
+    of('policy', 'podsecuritypolicies'),
+    of('metrics.k8s.io', 'pods, nodes'),
+    of('settings.k8s.io', ''),
+    of('app.k8s.io', 'applications'),
+    of('example.com', 'secret, secrets'),
+    of('networking.x-k8s.io', 'ingresses'),
+    of('gateway.networking.k8s.io', 'gateways'),
+    of('authentication.k8s.io', 'tokenreviews, userextras/scopes, uids'),
+    of('authorization.k8s.io', 'subjectaccessreviews, selfsubjectaccessreviews'),
+    'verbs: [impersonate, bind, escalate, use, approve, sign, proxy, connect, post]',
+    'verbs: [post, put, head, options], nonResourceURLs: ["*"]',
+    `verbs: [create, post], ${of('', 'secrets')}`,
+  ]) {
+    t.strictSame(warningsOf(rule), [], rule);
+  }
+  t.match(warningsOf('verbs: ["*"]'), [/matches no verb/]);
+  t.match(warningsOf(of('apps', 'secrets')), [/is in the group ""/]);
+  t.end();
+});
+
 t.test('a cluster with an invalid file or flag fails before it creates anything', async (t) => {
   const encrypt = (...rules: Parameters<typeof encryption>) => ({
     encryptionProviderConfig: file(encryption(...rules)),
