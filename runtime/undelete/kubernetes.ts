@@ -54,6 +54,8 @@ const CLAIM = /^(ipaddresses|ranges)\//;
 const AUTO_MANAGED = 'kube-aggregator.kubernetes.io/automanaged';
 const SERVICES = 'services/specs/';
 const CRDS = 'apiextensions.k8s.io/customresourcedefinitions/';
+/** The built-in groups whose keys have the form of a custom resource's. */
+const BUILTIN_GROUPS = ['apiextensions.k8s.io', 'apiregistration.k8s.io'];
 /** Kubernetes' controllers keep these in every namespace. */
 const STANDARD = /^(configmaps\/[^/]+\/kube-root-ca\.crt|serviceaccounts\/[^/]+\/default)$/;
 
@@ -80,10 +82,24 @@ export function isCrd(scope: Scope, key: Uint8Array): boolean {
   return pathOf(scope, { key }).startsWith(CRDS);
 }
 
+/** Whether a key is a Namespace's. */
+export function isNamespace(scope: Scope, key: Uint8Array): boolean {
+  return pathOf(scope, { key }).startsWith('namespaces/');
+}
+
+/** The keys of all objects of a key's resource. Undefined outside of Kubernetes' keys. */
+export function resourceRange(scope: Scope, key: Uint8Array): KeyRange | undefined {
+  const [path] = /^(services\/|[^/]*\.[^/]*\/)?[^/]+\//.exec(pathOf(scope, { key })) ?? [];
+  if (path === undefined) return undefined;
+  const start = utf8(`${scope.registry}${path}`);
+  return { start, end: prefixRangeEnd(start) };
+}
+
 /** The name of the CRD that a key would belong to. */
 export function crdOfObject(scope: Scope, key: Uint8Array): string | undefined {
   const [group = '', plural, name] = pathOf(scope, { key }).split('/');
-  return group.includes('.') && name !== undefined ? `${plural}.${group}` : undefined;
+  const isCustom = group.includes('.') && !BUILTIN_GROUPS.includes(group);
+  return isCustom && name !== undefined ? `${plural}.${group}` : undefined;
 }
 
 /** Whether an API server may serve a pair, even one with another prefix than the scope's. */

@@ -11,8 +11,10 @@ import { CommandError } from '../../base/failure';
 import type { Kv, Revision } from '../../store';
 import type { StoreTuning } from '../../store/tuning';
 import type { EntrySorter } from '../etcd/snapshot/entry-sorter';
+import { Parents, type AbsentParent } from './absent-parents';
 import { batchesOf } from './batches';
 import { CrdVersions } from './crd-versions';
+import { EncryptionKeys, type KeyTrust } from './encryption-keys';
 import type { Judgement, Skip, Write } from './judge';
 import {
   isClaim,
@@ -35,12 +37,14 @@ import type { Version } from './versions';
 export type Remark =
   'older' | 'leased' | 'late' | 'service' | 'encrypted' | 'ownerElsewhere' | 'ownerGone';
 /** What is planned for a key. The last two revoke its `create` or `overwrite`. */
-export type Verdict = 'create' | 'overwrite' | Skip | Remark | 'versionGone' | 'addressTaken';
+export type Verdict =
+  'create' | 'overwrite' | Skip | 'keyUnknown' | Remark | 'versionGone' | 'addressTaken';
 
 export interface PlanOptions {
   readonly kv: Pick<Kv, 'get' | 'list'>;
   readonly scope: Scope;
   readonly needsParent: boolean;
+  readonly keyTrust: KeyTrust;
   readonly tuning?: StoreTuning | undefined;
   readonly judge: (old: Version) => Promise<Judgement>;
   /** `isLoss`: the user will lack something that they asked for. */
@@ -52,6 +56,8 @@ export interface Plan {
   readonly count: number;
   readonly hasOwners: boolean;
   readonly crdVersions: Pick<CrdVersions, 'removed' | 'unlisted'>;
+  readonly encryptionKeys: Pick<EncryptionKeys, 'unknown' | 'needed'>;
+  readonly absentParents: readonly AbsentParent[];
   /** A further `check` takes more Services out of the writes. */
   readonly services: Pick<ServiceAddresses, 'check' | 'conflicts' | 'isUnchecked'>;
   readonly stages: readonly number[];
@@ -73,6 +79,7 @@ export async function makePlan(
   const owners: Owners = new Map();
   const crdVersions = new CrdVersions(scope);
   const services = new ServiceAddresses(scope);
+  const encryptionKeys = new EncryptionKeys(options.kv, scope, options.keyTrust);
   let lacksParent = options.needsParent;
   let count = 0;
   for await (const batch of batchesOf(versions, options.tuning)) {
@@ -83,11 +90,15 @@ export async function makePlan(
         continue;
       }
       const { write, isOlder } = judgement;
+      lacksParent &&= !isParent(scope, write);
+      if (!(await encryptionKeys.admit(write))) {
+        report('keyUnknown', key, true);
+        continue;
+      }
       report(write.modRevision === 0 ? 'create' : 'overwrite', key);
       if (isOlder) report('older', key);
       if (write.leaseId !== NO_ID && !isEvent(scope, key)) report('leased', key);
       if (isLate === true) report('late', key, true);
-      lacksParent &&= !isParent(scope, write);
       for (const uid of metadataOf(scope, write)?.ownerUids ?? []) owners.set(uid, undefined);
       crdVersions.add(write);
       services.add(write, createRevision);
@@ -119,13 +130,23 @@ export async function makePlan(
   }
   if (owners.size > 0) await placeOwners(writes, owners, options);
   const stages = new Set<number>();
+  const parents = new Parents(scope);
   for await (const write of writes()) {
+    parents.add(write);
     stages.add(stageOf(placeOf(scope, write), owners));
     if (metadataOf(scope, write)?.isEncrypted === true) report('encrypted', write.key);
     if (isService(scope, write.key)) report('service', write.key);
   }
-  const sorted = [...stages].sort((a, b) => a - b);
-  return { count, hasOwners: owners.size > 0, crdVersions, services, stages: sorted, writes };
+  return {
+    count,
+    hasOwners: owners.size > 0,
+    crdVersions,
+    encryptionKeys,
+    absentParents: await parents.absent(options.kv),
+    services,
+    stages: [...stages].sort((a, b) => a - b),
+    writes,
+  };
 }
 
 async function* writesIn(sorter: EntrySorter): AsyncGenerator<Write> {

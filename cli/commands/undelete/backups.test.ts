@@ -235,3 +235,15 @@ t.test("a backup that lacks the start of a namespace's end does not restore it",
   const compacted = s.run({ ...SHOP, backup: await s.save('compacted') });
   await t.rejects(compacted, { message: /no version from before its deletion/ });
 });
+
+t.test("a key's name in another cluster's backup proves nothing", async (t) => {
+  const s = await openWithBackups(t);
+  const key = '/registry/secrets/shop/login';
+  await s.put('/registry/secrets/shop/other', 'k8s:enc:aescbc:v1:key1:a');
+  await s.put(key, 'k8s:enc:aescbc:v1:key1:b');
+  const [foreign, own] = [await s.save('foreign', '2'), await s.save('own')];
+  await s.remove(key).then(s.compact);
+  const flags = { prefix: '/registry/', yes: true };
+  t.same((await s.run({ ...flags, backup: foreign })).plan.keyUnknown?.keys, [key]);
+  t.same((await s.run({ ...flags, backup: own })).result?.restored?.keys, [key]);
+});

@@ -3,7 +3,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { Span } from '../../../runtime/undelete/past';
 import { RealClock } from '../../../base/node';
 import { storeUserOptions } from '../../flags/flags';
-import { intervalMs, wholeNumber } from '../../flags/parsers';
+import { fileList, intervalMs, wholeNumber } from '../../flags/parsers';
 import type { UndeleteFlags } from './parts';
 import { parseSince } from './since-flag';
 import type * as Undelete from './undelete';
@@ -48,6 +48,11 @@ export function registerUndelete(program: Command): void {
     .option('--overwrite', 'also replace existing keys, unless they change after the plan')
     .option('--without-lease', 'restore keys whose lease is gone, so that they never expire')
     .option('--lease-named', "restore keys named after their lease, if they are not an election's")
+    .option(
+      '--encryption-key <name>',
+      'the API servers have this key, so restore the objects that need it; repeatable',
+      fileList,
+    )
     .option('-y, --yes', 'apply the plan without asking')
     .option(
       '--show <n>',

@@ -28,7 +28,7 @@ t.test('each object gets its own revision, and other keys share one', async (t) 
     const keys = Array.from({ length: 200 }, (_, i) => `${prefix}configmaps/shop/${i}`);
     await Promise.all(keys.map((key) => s.put(key, value)));
     await s.remove(prefix);
-    t.notOk((await s.run({ ...ALL, prefix })).failure);
+    t.notOk((await s.run({ ...ALL, prefix, encryptionKey: ['key'] })).failure);
     const restored = await Promise.all(keys.map(async (key) => (await s.get(key))!.modRevision));
     t.equal(new Set(restored).size, revisions, `${prefix} ${value}`);
   }
@@ -94,4 +94,52 @@ t.test('a skipped object that a finalizer holds leaves the other counts alone', 
   const { plan } = await s.run({ ...ALL, overwrite: true });
   t.has(plan, { create: { count: 1, keys: [NEW] }, versionGone: { count: 1 } });
   t.equal(plan.overwrite, undefined);
+});
+
+const SECRET = '/registry/secrets/shop/login';
+const sealed = (name: string, provider = 'aescbc') => `k8s:enc:${provider}:v1:${name}:bytes:`;
+
+t.test('an object whose key may be gone is written only if the user names the key', async (t) => {
+  const other = '/registry/secrets/default/other';
+  for (const [value, name, liveKey, live] of [
+    [sealed('old'), 'old', other, sealed('new')],
+    [sealed('old'), 'old', other, sealed('old', 'aesgcm')],
+    [sealed('old'), 'old', '/registry/configmaps/default/other', sealed('old')],
+    [object('uid'), 'identity', other, sealed('new')],
+  ] as const) {
+    const s = await open(t);
+    await s.put(liveKey, live);
+    await s.put(SECRET, value).then(() => s.remove(SECRET));
+    await s.put(NEW, device('v2')).then(() => s.remove(NEW));
+    const report = await s.run({ ...ALL, encryptionKey: ['new'] });
+    t.has(report.plan, { keyUnknown: { keys: [SECRET] }, create: { count: 1, keys: [NEW] } });
+    t.match(report, { failure: '1 key did not return', missing: { count: 1 } });
+    t.match(s.lines.join('\n'), `repeat the command with --encryption-key ${name}.`);
+    t.strictSame([await s.read(SECRET), await s.read(NEW)], ['-', device('v2')]);
+    t.notOk((await s.run({ ...ALL, encryptionKey: [name] })).failure);
+    t.equal(await s.read(SECRET), value);
+  }
+});
+
+t.test('a stored object of the same resource vouches for its key', async (t) => {
+  const s = await open(t);
+  await s.put('/registry/secrets/a/first', sealed('new'));
+  await s.put('/registry/secrets/z/last', sealed('old'));
+  await s.put(SECRET, sealed('old')).then(() => s.remove(SECRET));
+  t.has(await s.run(ALL), { failure: undefined, encryptionKeys: ['old'] });
+  t.match(s.lines.join('\n'), 'Encryption keys that this plan needs: old');
+  t.equal(await s.read(SECRET), sealed('old'));
+});
+
+t.test('an object that returns without its CRD or namespace gets a warning', async (t) => {
+  const s = await open(t);
+  const namespace = '/registry/namespaces/shop';
+  await s.put(NEW, device('v2')).then(() => s.remove(NEW));
+  t.match((await s.run(ALL))['warnings'], [/--crd devices.example.com/, /--namespace shop/]);
+  await s.put(CRD, crd(['v2']));
+  await s.put(namespace, object('n'));
+  for (const prefix of [NEW, '/registry/']) {
+    await s.remove(prefix);
+    t.equal((await s.run(ALL))['warnings'], undefined, 'they exist, or return too');
+  }
 });

@@ -23,6 +23,7 @@ export interface UndeleteFlags extends StoreOptions {
   readonly overwrite?: boolean;
   readonly withoutLease?: boolean;
   readonly leaseNamed?: boolean;
+  readonly encryptionKey?: readonly string[];
   readonly yes?: boolean;
   readonly show: number;
   readonly timeout?: number;

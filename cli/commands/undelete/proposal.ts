@@ -22,7 +22,7 @@ export interface Proposal extends Selection {
   /** The running store first. */
   readonly origins: readonly Origin[];
   /** The one file that the versions come from. */
-  readonly backup?: { readonly file: string; readonly madeMs: number };
+  readonly backup?: { readonly file: string; readonly madeMs: number; readonly isForeign: boolean };
   /** Set for `--since`. It and the lists of reasons are final once the versions have been read. */
   readonly search?: SinceSearch;
   readonly warnings: readonly string[];
@@ -85,7 +85,7 @@ async function backupProposal(
   return {
     ...selectFromBackup(source, flags),
     origins: [store, { source, flags: `--backup ${quoteForShell(file)} `, known: [] }],
-    backup: { file, madeMs: backup.madeMs },
+    backup: { file, madeMs: backup.madeMs, isForeign },
     warnings: [...backup.warnings, ...(isForeign ? [foreign] : [])],
   };
 }

@@ -32,6 +32,7 @@ const TITLES: Readonly<Record<Group, string>> = {
   lock: 'Skipped, part of a lock or an election',
   terminating: 'Skipped, has a deletionTimestamp (try an earlier --revision or --backup)',
   inTerminating: 'Skipped, its namespace is terminating (wait, and then use --namespace)',
+  keyUnknown: 'Skipped, the API servers may be unable to decrypt it (see --encryption-key)',
   versionGone: 'Skipped, stored in a version that its CRD no longer has',
   addressTaken: "Skipped, another Service has the Service's cluster IP or node port",
   newer: 'Skipped, created only within these revisions',

@@ -17,12 +17,12 @@ import { isInScope, isReplaceable, registryRange } from '../../../runtime/undele
 import type { LaterDeletes } from '../../../runtime/undelete/later-deletes';
 import { listMissing, type Missing, type Origin } from '../../../runtime/undelete/listing';
 import { isParentAbsent, makePlan, type Plan } from '../../../runtime/undelete/plan';
-import type { Conflict } from '../../../runtime/undelete/service-addresses';
 import { Outcome } from './outcome';
 import type { Parts, UndeleteFlags } from './parts';
 import { withProposal, type Proposal } from './proposal';
 import { groupLines, keyCount, missingLines, plainGroups, plainRows, type Groups } from './report';
 import type { SurveyedStore } from './surveyed-store';
+import { conflictText, warningsOf } from './warnings';
 
 /** What `--json` prints of a restore. `result` is absent unless the plan was applied. */
 export type Report = Readonly<Record<string, unknown>> & {
@@ -52,12 +52,6 @@ interface Run extends Start {
 
 const COLLECTOR_ADVICE =
   'If kube-controller-manager runs, restart it: it still remembers these owners as deleted.';
-const SERVICE_WARNING =
-  'kube-apiserver reserves the cluster IP and node ports of a restored Service only at its next ' +
-  'repair, within 3 minutes. If you run it, create no Service until then.';
-const UNCHECKED_SERVICES =
-  'Some Services cannot be read, so another may have the cluster IP or a node port of a restored ' +
-  'one. Check `kubectl get services -A` for duplicates.';
 const IN_HISTORY = "Rows without --backup are in the store's history: leave out --backup for them.";
 const IN_DOUBT = 'The backups are in doubt. Name one file as --backup.';
 const UNWATCHED = 'Deletes by other clients could not be followed meanwhile. Repeat the command.';
@@ -77,6 +71,10 @@ export async function restore(start: Start): Promise<Report> {
         kv: parts.kv,
         scope: past.scope,
         needsParent,
+        keyTrust: {
+          names: flags.encryptionKey ?? [],
+          isForeign: proposal.backup?.isForeign === true,
+        },
         tuning: parts.tuning,
         judge: store.judge({
           allowsOlder: proposal.revision !== undefined,
@@ -146,6 +144,7 @@ async function decide(run: Run): Promise<Report> {
   const report = {
     ...sourceFields(run),
     ...(allWarnings.length > 0 && { warnings: allWarnings }),
+    ...(plan.encryptionKeys.needed.size > 0 && { encryptionKeys: [...plan.encryptionKeys.needed] }),
     plan: plainGroups(outcome.plan),
   };
   if (Object.keys(outcome.plan).length === 0) {
@@ -155,6 +154,8 @@ async function decide(run: Run): Promise<Report> {
     return { ...report, missing, failure };
   }
   groupLines(outcome.plan).forEach(say);
+  const keyNames = [...plan.encryptionKeys.needed].join(', ');
+  if (keyNames !== '') say(`Encryption keys that this plan needs: ${escapeControls(keyNames)}`);
   const writes = flags.yes === true && !isInDoubt;
   const missing = writes ? undefined : sayMissing('Still missing after this plan', run);
   for (const text of warnings) parts.warn(`Warning: ${escapeControls(text)}`);
@@ -175,36 +176,6 @@ async function decide(run: Run): Promise<Report> {
   if (flags.yes !== true && confirm === undefined) return unchanged;
   if (plan.count > 0 && flags.yes !== true) return { ...unchanged, failure: 'Not confirmed.' };
   return { ...unchanged, ...(isInDoubt ? { failure: IN_DOUBT } : failureOf(run, [])) };
-}
-
-function warningsOf({ proposal, plan, outcome }: Run): string[] {
-  const doubts = proposal.search?.doubts ?? [];
-  const warnings = [...new Set([...proposal.warnings, ...doubts, ...proposal.gaps])];
-  for (const crd of outcome.crds) {
-    warnings.push(`This plan has none of the objects of ${crd}. For those, pass --crd ${crd}.`);
-  }
-  for (const { crd, version } of plan.crdVersions.removed) {
-    warnings.push(
-      `Some objects are stored as ${version}, which ${crd} no longer has. To restore them, add ` +
-        'that version to the CRD again, with its conversion, and repeat the command.',
-    );
-  }
-  for (const { crd, version } of plan.crdVersions.unlisted) {
-    warnings.push(
-      `Some objects return as ${version}, which the storedVersions of ${crd} no longer list. ` +
-        'Migrate them again before you remove that version.',
-    );
-  }
-  if (outcome.plan.service !== undefined) warnings.push(SERVICE_WARNING);
-  if (plan.services.isUnchecked) warnings.push(UNCHECKED_SERVICES);
-  return [...warnings, ...plan.services.conflicts.map(conflictText)];
-}
-
-function conflictText({ service, value, holder }: Conflict): string {
-  return (
-    `Service ${service} had ${value}, which belongs to Service ${holder} now. Create it anew, or ` +
-    'free that value and repeat the command.'
-  );
 }
 
 /** Returns further reasons why the restore may be incomplete. */

@@ -120,6 +120,7 @@ t.test('a CRD returns with its objects, and not in silence without them', async 
     const missing = { count: 2, deletions: [{ flags: `--crd widgets.example.com --deleted` }] };
     t.match(await s.run({ yes: true }, null, CRD), { missing, warnings: [/--crd/] }, run);
   }
+  for (const name of ['shop', 'other']) await s.put(`/registry/namespaces/${name}`, object(name));
   t.notOk((await s.run({ prefix: '/registry/', ...since(marked) }))['warnings']);
   t.equal(await s.read(widget('shop/a')), object(widget('shop/a')));
   t.throws(() => s.run({ crd: 'widgets' }), { message: /full name/ });

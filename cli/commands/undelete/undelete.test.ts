@@ -158,8 +158,9 @@ t.test('a namespace returns as it was before it terminated, owners first', async
   await t.rejects(s.run(ALL_OF_SHOP), { message: /still terminating/ });
   for (const path of foreign) await s.remove(`/registry/${path}`);
   for (const [key] of inOrder) await s.remove(key);
-  const { plan, result } = await s.run({ ...SHOP, since: { revision: marked } }, () =>
-    s.kv.compact(marked),
+  const { plan, result } = await s.run(
+    { ...SHOP, since: { revision: marked }, encryptionKey: ['one'] },
+    () => s.kv.compact(marked),
   );
   const written = result?.restored?.keys.map((key) => key.split('/').at(-1));
   t.same(written, ['30080', 'w', 's', 'p', 'cycle', 'e', 'of-secret', 'shop', 'of-shop']);

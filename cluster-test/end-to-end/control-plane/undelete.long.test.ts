@@ -56,7 +56,7 @@ async function deleteAndRestore(t: Test, client: Kubectl, store: string): Promis
   await kubectl(
     'wait widget/w secret/login --for=jsonpath={.metadata.deletionTimestamp} --timeout=55s',
   );
-  const undelete = ['undelete', '--namespace=shop', store];
+  const undelete = ['undelete', '--namespace=shop', '--encryption-key=one', store];
   t.match((await keelson(undelete)).stderr, 'still terminating');
   await kubectl(`patch widget/w secret/login ${metadata({ finalizers: null })}`);
   await kubectl('wait namespace/shop --for=delete --timeout=55s');
