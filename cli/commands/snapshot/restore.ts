@@ -25,6 +25,10 @@ export interface RestoreFlags extends Omit<RestoreOptions, 'restoredAtMs'>, Boot
 const STORE_NOTE =
   'It has no Kubernetes objects. For the store alone, add --apiservers 0.\n' +
   'For the directories of openStore, call restoreStore of keelson/store instead.';
+const NO_TIME_NOTE =
+  'Without --restored-at, a second restore uses the revisions of the first again.\n' +
+  'If this cluster has been restored before, its clients can miss changes without an error.\n' +
+  'In that case, restore all members into empty directories, each with the same --restored-at.';
 const KUBERNETES_NOTE =
   'Note: To browse a Kubernetes backup without garbage collection or calls to its admission ' +
   'webhooks, start it with:\n' +
@@ -58,6 +62,7 @@ export async function runMemberRestore(path: string, flags: RestoreFlags): Promi
       `Restore all ${members.length} members from this source: each must print this cluster ID.`,
     );
   }
+  if ((options.bumpRevision ?? options.restoredAtMs) === undefined) printLines(NO_TIME_NOTE);
   print(`Start it with its etcd settings: keelson etcd --data-dir ${quoteForShell(flags.dataDir)}`);
 }
 

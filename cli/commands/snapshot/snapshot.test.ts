@@ -198,6 +198,7 @@ t.test(
         clusterId,
         revision: Number(revision),
         hasHistory: said.includes('History is kept'),
+        mayRepeat: said.includes('Without --restored-at'),
       };
     };
     for (const run of [runSnapshotRestore, runMemberRestore]) {
@@ -206,7 +207,7 @@ t.test(
       const second = await restored(run);
       t.ok(first.revision >= beforeMs * 1000 && second.revision > first.revision);
       t.not(second.clusterId, first.clusterId);
-      t.notOk(first.hasHistory);
+      t.match(first, { hasHistory: false, mayRepeat: false });
       t.match(await restored(run, { bumpRevision: 0 }), { revision: 51, hasHistory: true });
       t.match(await restored(run, { bumpRevision: 7 }), { revision: 58, hasHistory: false });
       for (const hours of [-25, 25]) {
@@ -228,6 +229,7 @@ t.test(
     ]) {
       const a = await member('a', 1, restoredAt);
       t.equal(a.revision, revision);
+      t.equal(a.mayRepeat, restoredAt === undefined);
       t.strictSame(await member('b', 2, restoredAt), a, 'the members of one restore agree');
     }
   },
