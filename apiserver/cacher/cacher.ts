@@ -19,7 +19,7 @@ import {
   type GroupResource,
   type KubernetesObject,
 } from '../machinery/object';
-import { tooManyRequests } from '../machinery/status';
+import { tooManyRequests, type ApiError } from '../machinery/status';
 import {
   continueExpired,
   decodeContinueToken,
@@ -98,10 +98,10 @@ export class Cacher implements Storage {
         this.#loader.open();
         this.#readiness.setReady();
       },
-      lost: () => {
+      lost: (error?: ApiError) => {
         this.#readiness.setPending();
         this.#loader.close();
-        this.#streams.endAll();
+        this.#streams.endAll(error);
       },
       changed: (processed: Processed, revision: Revision) =>
         this.#changed(processed, revision, flow),

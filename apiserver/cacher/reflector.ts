@@ -1,8 +1,8 @@
 /**
  * Keeps a watch cache in sync with the store: one fill up to revision R, then one watch from R + 1.
  * The store's watch survives leader and replica changes by itself. If it ends anyway, the reflector
- * resumes from the last known revision. It relists if that revision is compacted or the watch
- * stalls, and the cache is not ready in the meantime (K21).
+ * resumes from the last known revision. It relists if that revision is compacted or lost (S98), or
+ * if the watch stalls, and the cache is not ready in the meantime (K21).
  *
  * Lists and bursts run in slices. The objects change a whole revision at a time, so a reader always
  * sees a state that the store has had. Dispatch may pause between watchers.
@@ -17,10 +17,11 @@ import type { FaultPoint } from '../../base/ports/fault-point';
 import type { Logger } from '../../base/ports/logger';
 import { storeError, type KvWatch, type Revision, type WatchEvent } from '../../store/index';
 import { groupResourceName } from '../machinery/object';
+import { expired, type ApiError } from '../machinery/status';
 import { revisionAfter, WHOLE, type KvResource } from '../storage/index';
 import { fillCache } from './cache-fill';
 import type { CacherLimits } from './limits';
-import type { Processed, WatchCache } from './watch-cache';
+import { HISTORY_LOST, type Processed, type WatchCache } from './watch-cache';
 import { startWatchdog } from './watchdog';
 
 /** The reflector's callbacks into its cacher. */
@@ -28,8 +29,8 @@ export interface ReflectorTarget {
   readonly cache: WatchCache;
   /** The cache holds a complete state again. */
   filled(): void;
-  /** The cache must be reloaded, so its watchers must restart. */
-  lost(): void;
+  /** The cache must be reloaded, so its watchers must restart. With `error`, they cannot resume. */
+  lost(error?: ApiError): void;
   /** Sends changes to watchers, and counts the deliveries. `revision` is then known completely. */
   changed(processed: Processed, revision: Revision): Eventual<number>;
 }
@@ -115,6 +116,7 @@ export class Reflector {
         if (error instanceof InvariantError) throw error;
         if (isAborted(signal)) return;
         if (hasCode(error, 'STORE_COMPACTED')) this.#reload();
+        if (hasCode(error, 'STORE_FUTURE_REVISION')) this.#reload(expired(HISTORY_LOST));
         logger.warn('watch cache lost its watch of the store', {
           resource: groupResourceName(resource.resource),
           cause: error instanceof Error ? error.message : String(error),
@@ -148,12 +150,12 @@ export class Reflector {
   }
 
   /** Takes the cache out of service until the loop has listed again. */
-  #reload(): void {
+  #reload(error?: ApiError): void {
     if (this.#mustList) return;
     this.#mustList = true;
     this.#stopWatchdog?.();
     this.#watch?.close();
-    this.#options.target.lost();
+    this.#options.target.lost(error);
   }
 
   async #follow(signal: AbortSignal, onProgress: () => void): Promise<void> {

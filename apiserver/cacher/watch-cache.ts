@@ -27,6 +27,9 @@ import type { Found, Selection } from './store-snapshot';
 import { WatchHistory } from './watch-history';
 import { WatchStore } from './watch-store';
 
+/** Why a watch gets 410 after the store has gone back (S98). */
+export const HISTORY_LOST = 'The store has lost the history of this resourceVersion.';
+
 /** A pair that cannot be read, with the failure that its readers get (K81). */
 interface Undecodable {
   readonly pair: KeyValue;
@@ -60,6 +63,8 @@ export class WatchCache {
   readonly #undecodable = new Map<string, Undecodable>();
   readonly #advanced = new Condition();
   #revision = 0 as Revision;
+  /** The highest revision that a list has replaced. */
+  #replacedRevision = 0;
 
   constructor(options: {
     readonly resource: KvResource;
@@ -167,12 +172,14 @@ export class WatchCache {
     this.#undecodable.delete(path);
   }
 
-  /** Completes a list. History starts after its revision. */
+  /** Whether the cache had reached `revision` before the store went back, and has not since. */
+  isLost(revision: Revision): boolean {
+    return revision > this.#revision && revision <= this.#replacedRevision;
+  }
+
+  /** Completes a list. History starts after its revision, which is lower if the store went back. */
   endReplace(revision: Revision): void {
-    assert(revision >= this.#revision, 'the store never goes back', {
-      revision,
-      known: this.#revision,
-    });
+    this.#replacedRevision = Math.max(this.#replacedRevision, this.#revision);
     this.#history.forget(revision);
     this.#advance(revision);
   }

@@ -142,7 +142,6 @@ export class WatchHistory {
 
   /** Forgets all events: only what follows `revision` can be delivered now. */
   forget(revision: Revision): void {
-    assert(revision >= this.#oldestDeliverable, 'history is never remembered again', { revision });
     this.#events = new Array<undefined>(this.#limits.historyEventsMin).fill(undefined);
     this.#start = 0;
     this.#size = 0;

@@ -28,7 +28,7 @@ import type { FreshnessGate } from './freshness';
 import type { CacherLimits } from './limits';
 import type { Readiness } from './readiness';
 import { OBJECTS_PER_STEP, type Found } from './store-snapshot';
-import type { Processed, WatchCache } from './watch-cache';
+import { HISTORY_LOST, type Processed, type WatchCache } from './watch-cache';
 
 /** What a stream begins with. */
 interface Beginning {
@@ -79,8 +79,8 @@ export class WatchStreams {
   }
 
   /** Ends all streams after what they have queued. */
-  endAll(): void {
-    for (const watcher of this.#dispatcher.clear()) watcher.end();
+  endAll(error?: ApiError): void {
+    for (const watcher of this.#dispatcher.clear()) watcher.end(error);
   }
 
   /**
@@ -218,6 +218,7 @@ export class WatchStreams {
   /** Resumes after a revision. Throws 410 if the history does not reach back to it (K14). */
   #resume(request: WatchRequest, resourceVersion: string): Beginning {
     const after = revisionOf(resourceVersion);
+    if (this.#parts.cache.isLost(after)) throw expired(HISTORY_LOST);
     const { history, terms } = this.#parts.cache;
     const backlog = history.since(after, terms.ofWatch(request));
     if (backlog === undefined) {

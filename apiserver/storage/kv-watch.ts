@@ -3,13 +3,9 @@
  * change of a key becomes an event for a selection (K17), which the watch cache shares.
  */
 import { BoundedQueue } from '../../base/async/bounded-queue';
+import { hasCode } from '../../base/error';
 import type { Cancel } from '../../base/ports/clock';
-import {
-  isStoreError,
-  type KvWatch,
-  type Revision,
-  type WatchEvent as KvEvent,
-} from '../../store/index';
+import { type KvWatch, type Revision, type WatchEvent as KvEvent } from '../../store/index';
 import { expired } from '../machinery/status';
 import { toApiError, translated, WATCH_TOO_OLD } from './errors';
 import { isSelected, listFromStore } from './kv-list';
@@ -89,7 +85,8 @@ async function* streamFrom(
   try {
     yield* eventsOf(resource, request, watch, after);
   } catch (error) {
-    if (isStoreError(error) && error.code === 'STORE_COMPACTED') throw expired(WATCH_TOO_OLD);
+    const isGone = hasCode(error, 'STORE_COMPACTED') || hasCode(error, 'STORE_FUTURE_REVISION');
+    if (isGone) throw expired(WATCH_TOO_OLD);
     throw toApiError(error);
   } finally {
     timer();

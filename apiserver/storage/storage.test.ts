@@ -5,9 +5,19 @@ import { Scheduler } from '../../base/async/scheduler';
 import { STILL_CLOCK } from '../../base/test-support/still-clock';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import { storeError } from '../../store/index';
 import type { Json } from '../machinery/object';
 import { isApiError } from '../machinery/status';
-import { listing, pathsOf, pod, POD_FIELDS, selecting, type Subject } from './conformance/harness';
+import {
+  listing,
+  pathsOf,
+  pod,
+  POD_FIELDS,
+  selecting,
+  settled,
+  WatchReader,
+  type Subject,
+} from './conformance/harness';
 import { conformReads, conformWatches, conformWrites } from './conformance/index';
 import { decodeContinueToken, encodeContinueToken } from './continue-token';
 import { KvStorage } from './kv-storage';
@@ -54,6 +64,15 @@ t.test('reads', (t) => {
 t.test('watches', (t) => {
   conformWatches(t, make);
   t.end();
+});
+
+t.test('a watch ends with 410 if the store has gone back (S98)', async (t) => {
+  const { storage, kv } = await make();
+  const watch = await WatchReader.from(storage, '1');
+  watch.start();
+  await settled();
+  kv.breakWatches(storeError('STORE_FUTURE_REVISION', 'Watch failed: the store has gone back'));
+  await t.rejects(watch.next(), { code: 410 });
 });
 
 t.test('a small filtered page takes few reads of the store (K11)', async (t) => {

@@ -333,7 +333,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       view: () => proposer.leadership(),
       onChange: (tell) => proposer.onLeadershipChange(tell),
     },
-    logMarks: options.clientUrls && (() => foundings.knownLogs()),
+    logMarks: () => foundings.knownLogs(),
     credentials: options.credentials,
     members:
       keys &&

@@ -10,12 +10,13 @@ import { finalError, storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { MemberList } from '../../membership';
 import type { Session } from '../../write-id';
-import type { ServerBody, ServerMessage, TurnKeys } from '../messages';
+import type { ServerMessage, TurnKeys } from '../messages';
 import { fromWireFailure } from '../wire-failure';
 import type { ClientConnection, MemberTurn } from './client-connection';
 import { ClientRequests } from './client-requests';
 import { ReplicaSelector } from './replica-selector';
 import { WatchTable } from './client-watch-table';
+import { RollbackCheck } from './rollback-check';
 import { RunningTime } from './running-time';
 import { StallTimer } from './stall-timer';
 import { WriteSessions } from './write-sessions';
@@ -59,8 +60,8 @@ export class ClientChannel {
   readonly watches: WatchTable;
   readonly #owner: ChannelOwner;
   readonly #stalls: StallTimer;
+  readonly #rollback: RollbackCheck;
   #lastId = 0;
-  #seenRevision = 0 as Revision;
 
   constructor(options: ChannelOptions, owner: ChannelOwner) {
     this.#owner = owner;
@@ -80,8 +81,15 @@ export class ClientChannel {
       want: (): void => this.selector.want(),
       reason: (): string => this.selector.reason,
     };
+    this.#rollback = new RollbackCheck({
+      ...common,
+      clock,
+      hasWatches: () => this.watches.size > 0,
+      failWatches: (error) => this.watches.fail(error),
+    });
     this.watches = new WatchTable({
       ...common,
+      beforeAttach: () => this.#rollback.ask(),
       deadlineMs: () => {
         this.requests.sweepLater();
         return time.monotonicMs() + timeoutMs;
@@ -109,7 +117,7 @@ export class ClientChannel {
 
   /** The newest revision in any response so far (S50). */
   get seenRevision(): Revision {
-    return this.#seenRevision;
+    return this.#rollback.seenRevision;
   }
 
   takeTurn(keys: TurnKeys): MemberTurn | undefined {
@@ -118,6 +126,7 @@ export class ClientChannel {
 
   close(failure?: StoreError): void {
     this.#stalls.close();
+    this.#rollback.close();
     this.requests.close(failure);
     // Before the watches: their cancellations could flush writes that were just reported as unsent.
     this.selector.close();
@@ -174,6 +183,7 @@ export class ClientChannel {
   }
 
   #onCurrent(connection: ClientConnection): void {
+    this.#rollback.moveTo(connection);
     // Watches first: what this client writes next must reach those that it opened before.
     this.watches.moveTo(connection);
     this.requests.sendWaiting();
@@ -182,7 +192,7 @@ export class ClientChannel {
   }
 
   #onMessage(connection: ClientConnection, { id, body }: ServerMessage): void {
-    this.#see(body);
+    this.#rollback.see(id, body);
     switch (body.kind) {
       case 'watchStarted':
       case 'events':
@@ -206,14 +216,6 @@ export class ClientChannel {
         this.requests.answer(connection, id, body);
         return;
       }
-    }
-  }
-
-  #see(body: ServerBody): void {
-    if ('revision' in body && body.revision > this.#seenRevision) {
-      this.#seenRevision = body.revision;
-    } else if (body.kind === 'txn' && body.result.revision > this.#seenRevision) {
-      this.#seenRevision = body.result.revision;
     }
   }
 }

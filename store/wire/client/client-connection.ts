@@ -7,6 +7,7 @@ import {
   type Network,
 } from '../../../base/ports/network';
 import { RELEASE_NUMBER } from '../../../base/releases';
+import type { LogMarks } from '../../founding';
 import type { WriteAttempt } from '../../write-id';
 import { writeClientMessage } from '../codec/client-codec';
 import { WIRE_LIMITS } from '../flow-control';
@@ -117,6 +118,11 @@ export class ClientConnection implements LinkHandler {
 
   get memberId(): string {
     return this.#hello?.memberId ?? '';
+  }
+
+  /** Empty if the replica names none. */
+  get logMarks(): LogMarks {
+    return this.#hello?.logMarks ?? [];
   }
 
   /** Whether it has ended because the replica's release does not work with this one. */

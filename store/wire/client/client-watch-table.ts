@@ -21,6 +21,8 @@ export interface WatchTableHost {
   reason(): string;
   /** The deadline for a wait that starts now. */
   deadlineMs(): number;
+  /** A watch is about to be sent on the current connection. */
+  beforeAttach(): void;
   /** A watch without a start revision has learnt it, or has ended. */
   onStarted(): void;
 }
@@ -235,6 +237,7 @@ export class WatchTable implements WatchClient {
   }
 
   #attach(watch: ClientWatch, connection: ClientConnection): void {
+    this.#host.beforeAttach();
     this.#connection = connection;
     watch.wireId = this.#host.nextId();
     this.#byWireId.set(watch.wireId, watch);

@@ -39,7 +39,7 @@ export interface KvServerOptions {
   readonly health: LeaderHealth;
   /** Absent for a store without elections. */
   readonly elections?: Elections;
-  /** For a member that commands find by URLs, which may lead to another store. */
+  /** Tells this store from another with its cluster ID. Absent for a store without a log. */
   readonly logMarks?: (() => LogMarks) | undefined;
   /** Checks passwords. Absent for a store whose every client is trusted. */
   readonly credentials?: Credentials | undefined;

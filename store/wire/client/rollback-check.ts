@@ -1,0 +1,105 @@
+/**
+ * Notices that the store behind a client's cluster ID has lost what the client has seen (S98). A
+ * watch that resumed there would skip new writes, and never take back the lost ones. A store goes
+ * back only across a restart, so each connection is checked once, and only if it carries a watch.
+ *
+ * Either of these is proof, which a lagging member cannot give:
+ *
+ *   - Its linearizable revision is below one that the client has seen before it asked.
+ *   - It knows a member by another log than the previous replica did (S69).
+ */
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import { finalError, type StoreError } from '../../errors';
+import { compareFoundings, type LogMarks } from '../../founding';
+import type { Revision } from '../../kv';
+import type { ServerBody } from '../messages';
+import type { ClientConnection } from './client-connection';
+
+const RETRY_DELAY_MS = 100;
+
+/** What the check needs of its client. */
+export interface RollbackHost {
+  readonly clock: Clock;
+  current(): ClientConnection | undefined;
+  nextId(): number;
+  hasWatches(): boolean;
+  failWatches(error: StoreError): void;
+}
+
+/** What a client has seen of its store. */
+export class RollbackCheck {
+  readonly #host: RollbackHost;
+  /** The newest revision from before the current connection; 0 once that has been checked. */
+  #uncheckedRevision = 0;
+  #newestRevision = 0;
+  #logMarks: LogMarks = [];
+  #askedId: number | undefined;
+  #cancelRetry: Cancel | undefined;
+
+  constructor(host: RollbackHost) {
+    this.#host = host;
+  }
+
+  /** The newest revision in any response so far, unless the store has lost it (S50). */
+  get seenRevision(): Revision {
+    return Math.max(this.#uncheckedRevision, this.#newestRevision) as Revision;
+  }
+
+  /** Call it before the watches resume on `connection`. */
+  moveTo({ logMarks }: ClientConnection): void {
+    this.#uncheckedRevision = this.seenRevision;
+    this.#newestRevision = 0;
+    this.#askedId = undefined;
+    const isOther = compareFoundings(this.#logMarks, logMarks) === 'other';
+    if (logMarks.length > 0) this.#logMarks = logMarks;
+    if (!isOther || !this.#host.hasWatches()) return;
+    this.#uncheckedRevision = 0;
+    this.#fail('it has been founded or restored anew');
+  }
+
+  /**
+   * Asks for the current revision, if that is due. It bypasses the table of requests, where the
+   * lack of a leader would make the client leave a replica that can still serve its watches.
+   */
+  ask(): void {
+    if (this.#uncheckedRevision === 0 || this.#askedId !== undefined) return;
+    const connection = this.#host.current();
+    if (connection === undefined || !this.#host.hasWatches()) return;
+    this.#askedId = this.#host.nextId();
+    connection.write(this.#askedId, { kind: 'currentRevision' });
+  }
+
+  /** Notes any message of a replica. */
+  see(id: number, body: ServerBody): void {
+    if ('revision' in body && body.revision > this.#newestRevision) {
+      this.#newestRevision = body.revision;
+    } else if (body.kind === 'txn' && body.result.revision > this.#newestRevision) {
+      this.#newestRevision = body.result.revision;
+    }
+    if (id === this.#askedId) this.#judge(body);
+  }
+
+  close(): void {
+    this.#cancelRetry?.();
+  }
+
+  #judge(response: ServerBody): void {
+    this.#askedId = undefined;
+    if (response.kind === 'revision') {
+      const seen = this.#uncheckedRevision;
+      this.#uncheckedRevision = 0;
+      if (response.revision >= seen) return;
+      this.#fail(`it has gone back from revision ${seen} to ${response.revision}`);
+    } else if (response.kind === 'failure' && response.failure.code !== 'STORE_AUTH_REFUSED') {
+      this.#cancelRetry?.();
+      this.#cancelRetry = this.#host.clock.after(RETRY_DELAY_MS, () => this.ask());
+    }
+  }
+
+  #fail(proof: string): void {
+    const message =
+      `Watch failed: the store has lost its history: ${proof}. Check that it runs on the right ` +
+      'data. Then discard what you have read from it, and list again';
+    this.#host.failWatches(finalError('STORE_FUTURE_REVISION', message));
+  }
+}
