@@ -1,12 +1,19 @@
 /** What to do about a member whose log cannot be trusted (R66): one text for all such messages. */
 import { quoteForShell } from '../../base/encoding/shell';
 
-/** The operator's recovery options, safest first. */
-export const REPLACE_MEMBER =
+const MOUNT_OR_REPLACE =
   'If a volume is missing, mount it. Back up the directory. Restore an intact copy if you have ' +
   'one, or leave this member stopped (the cluster stays available while it has quorum) and ' +
   'replace it: keelson member remove, then keelson member add with a new name. In a ' +
-  'single-member cluster, keelson wal repair --accept-loss keeps the readable part';
+  'single-member cluster,';
+
+/** The operator's recovery options, safest first. */
+export const REPLACE_MEMBER = `${MOUNT_OR_REPLACE} keelson wal repair --accept-loss keeps the readable part`;
+
+/** For a member without any segment, which leaves nothing to repair. */
+export const MISSING_LOG_REMEDY =
+  `${MOUNT_OR_REPLACE} run keelson snapshot restore with a backup, or with this directory, ` +
+  'whose state may lack the last writes';
 
 /** For a single member, whose missing entries no peer has. */
 export function acceptLossRemedy(location: string): string {

@@ -29,7 +29,7 @@ import { LineageFile } from './lineage-file';
 import { LogWriter, type WalIdentity } from './log-writer';
 import { SECTOR_BYTES } from './record';
 import { checkInstalled, recoverLog, type CountedSegment, type RecoveredLog } from './recover';
-import { REPLACE_MEMBER } from './remedy';
+import { MISSING_LOG_REMEDY } from './remedy';
 import { Reserve, type ReserveState } from './reserve';
 import { RetainedLog } from './retained-log';
 import { SegmentFiles } from './segment-files';
@@ -97,7 +97,7 @@ export async function openWal(options: WalOptions): Promise<Wal> {
     throw raftError(
       'RAFT_LOG_DAMAGED',
       `The WAL of member ${memberId} is missing from ${directory}: without it the member could ` +
-        `vote twice. ${REPLACE_MEMBER}`,
+        `vote twice. ${MISSING_LOG_REMEDY}`,
     );
   }
   const wal = new Wal(options, found);

@@ -20,6 +20,8 @@ export interface MemberFile {
   readonly clusterId: string;
   readonly memberId: string;
   readonly name: string;
+  /** The member has yet to create its log. */
+  readonly isNew?: boolean | undefined;
   /** For `keelson etcd`: all members at this member's first start, which no flag repeats. */
   readonly members?: readonly FirstMember[] | undefined;
   /** With `members`: the cluster existed before this member. */
@@ -48,7 +50,8 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
       unknown
     >;
     if (typeof clusterId !== 'string' || typeof memberId !== 'string') return 'damaged';
-    const identity = { clusterId, memberId, name: String(name) };
+    const isNew = rest['isNew'] === true;
+    const identity = { clusterId, memberId, name: String(name), ...(isNew && { isNew }) };
     if (members === undefined) return identity;
     if (!Array.isArray(members) || !members.every(isMember)) return 'damaged';
     const { etcdDigest, formerClusterIds, hasNotice, wasForced } = rest;
@@ -69,7 +72,17 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
 
 /** Whether a member's directory has neither a log nor a state, with or without `member.json`. */
 export function lacksData(directory: string): boolean {
-  return !['wal', 'state'].some((name) => existsSync(join(directory, name)));
+  return ['wal', 'state'].every((name) => isAbsentOrEmpty(join(directory, name)));
+}
+
+/** A volume that is not mounted leaves an empty directory. */
+function isAbsentOrEmpty(path: string): boolean {
+  try {
+    return readdirSync(path).every((entry) => entry === 'lost+found');
+  } catch {
+    // Whatever cannot be listed may be data, and the start reports it.
+    return !existsSync(path);
+  }
 }
 
 /** Whether parsed JSON names a member. */
@@ -141,9 +154,13 @@ export function checkMemberDirectory(directory: string, otherFiles: OtherFiles):
     otherFiles === 'rejected' || blocksNewMember(directory, entry);
   const name = hasForeignLock(directory) ? 'lock' : entries.find(isInTheWay);
   if (name === undefined) return;
+  const path = join(directory, name);
+  const remedy = existsSync(join(path, 'member.json'))
+    ? "It holds a member's data, so keep it. Use it as the directory, or move its contents up."
+    : "Choose a store's own directory, or a new one.";
   throw new CommandError(
     `${directory} is not a member directory: it is not empty and has no member.json. ` +
-      `${join(directory, name)} is in the way. Choose a store's own directory, or a new one.`,
+      `${path} is in the way. ${remedy}`,
   );
 }
 
@@ -176,22 +193,22 @@ function hasForeignLock(directory: string): boolean {
 export function checkMemberFile(
   directory: string,
   member: MemberFile,
-  mustExist: boolean,
   otherFiles: OtherFiles = 'rejected',
 ): void {
   const { clusterId, memberId, name } = member;
   const found = readMemberFile(directory);
   if (found === 'missing') {
     checkMemberDirectory(directory, otherFiles);
-    if (mustExist) {
-      throw new CommandError(
-        `The data of ${name} in ${directory} is missing. A member that lost its WAL could ` +
-          'vote twice, so it cannot rejoin. Restore the directory, or replace the member: ' +
-          `keelson member remove ${name}, then keelson member add with a new name.`,
-      );
-    }
     const { members, joins, wasForced } = member;
-    writeMemberFile(directory, { clusterId, memberId, name, members, joins, wasForced });
+    writeMemberFile(directory, {
+      clusterId,
+      memberId,
+      name,
+      isNew: true,
+      members,
+      joins,
+      wasForced,
+    });
     return;
   }
   if (found !== 'damaged' && found.clusterId === clusterId && found.memberId === memberId) return;

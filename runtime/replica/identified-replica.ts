@@ -4,6 +4,7 @@ import { ConnectionLimit } from '../../base/node/connection-limit';
 import type { HeldDirectory } from '../../base/node/held-directory';
 import { RAFT_PROFILES } from '../../raft';
 import { redialMsOf } from '../../raft/service';
+import type { MemberAddress } from '../../store/membership';
 import type { FirstIdentity } from '../../store/replica';
 import { withMembers } from '../cluster/machines/plan';
 import {
@@ -14,6 +15,7 @@ import {
   type ClusterFile,
   type ClusterMember,
 } from '../data-dir/data-directory';
+import { hasHadLog, REPLICA_STEPS } from '../data-dir/lost-data';
 import { lacksData, writeMemberFile } from '../data-dir/member-file';
 import { enterService } from '../etcd/member/promotion';
 import { loadOnce } from '../pki/certificate-reloader';
@@ -30,9 +32,6 @@ import {
 } from './start-replica';
 import { WAITING_WEB, withMetricsPorts } from './waiting-probes';
 
-const RECOVERY =
-  'Otherwise stop the cluster, and run keelson snapshot restore with a backup or the directory of a ' +
-  'remaining replica, and a new --data-dir';
 const ADD = 'Check the addresses of the members. To add this one, run keelson member add.';
 
 export interface IdentifiedReplicaOptions extends StartReplicaOptions {
@@ -87,10 +86,11 @@ async function identifyIfEmpty(
   listed: ListedMember | undefined,
   context: ServiceContext,
 ): Promise<HeldDirectory | undefined> {
-  const { selfHeal = false, existing = false, listen: listenAddress, backupDir } = options;
+  const { selfHeal = false, listen: listenAddress, backupDir } = options;
   const { config, directory, tls, redirects } = membershipOf(options);
   const isRestored = selfHeal && isUnusedRestore(directory);
   if (!isRestored && !lacksData(directory)) return undefined;
+  const existing = options.existing === true || (!isRestored && hasHadLog(directory));
   // The directory of `up` knows all members, and whether each has started. A bundle may be a copy.
   const isUp = listed !== undefined && listed.cluster.bundleOf === undefined;
   const isHealing = selfHeal && (existing || !isUp);
@@ -111,8 +111,8 @@ async function identifyIfEmpty(
     mayFound,
     listenMs: isUp ? 0 : redialMsOf(RAFT_PROFILES[options.profile]),
     location: directory,
-    recovery: RECOVERY,
-    remedies: { replace: () => replaceRemedy(config.name, listed), add: ADD, adopt: ADD },
+    recovery: REPLICA_STEPS.recovery,
+    remedies: { replace: () => replaceRemedy(config, listed), add: ADD, adopt: ADD },
     otherFiles: 'rejected',
     backupDir,
   };
@@ -131,8 +131,8 @@ async function identifyIfEmpty(
   }
 }
 
-function replaceRemedy(name: string, listed: ListedMember | undefined): string {
-  const byHand = `Otherwise run keelson member remove ${name}, then keelson member add with a new name.`;
+function replaceRemedy(member: MemberAddress, listed: ListedMember | undefined): string {
+  const byHand = REPLICA_STEPS.replace(member);
   return listed === undefined ? byHand : `${byHand} Or start it with --self-heal.`;
 }
 
@@ -148,5 +148,5 @@ function storeHealed(
     const next = { ...file, members };
     return file.bundleOf === undefined ? next : withMembers(next, current);
   });
-  writeMemberFile(anchored, { clusterId, memberId, name });
+  writeMemberFile(anchored, { clusterId, memberId, name, isNew: true });
 }

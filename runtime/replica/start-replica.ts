@@ -18,6 +18,8 @@ import { isMeantToVote } from '../../store/member-id';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { tuningWith } from '../../store/tuning';
 import { dataPaths, holdDirectory } from '../data-dir/data-directory';
+import { ETCD_STEPS, hasHadLog, noteLogCreated } from '../data-dir/lost-data';
+import { rejectLostData, REPLICA_STEPS } from '../data-dir/lost-data';
 import { checkMemberFile, lacksData } from '../data-dir/member-file';
 import { ownDirectory } from '../data-dir/own-directories';
 import { followMembership } from '../cluster/machines/membership';
@@ -99,6 +101,10 @@ async function assemble(
   const membership = membershipOf(options);
   const { config, directory } = membership;
   const metrics = new ReplicaMetrics(clock);
+  const isEtcdMember = options.ports !== undefined;
+  const steps = isEtcdMember ? ETCD_STEPS : REPLICA_STEPS;
+  // Before the directory is created: one that is moved back would end up inside it.
+  rejectLostData(directory, config, { steps, hasRun: options.existing });
   const held = holdDirectory(directory, options.directoryId);
   defer(() => held.close());
   defer(ownDirectory(held));
@@ -114,13 +120,12 @@ async function assemble(
   defer(() => {
     if (!hasListened) undo();
   });
-  held.useSync((at) => checkMemberFile(at, config, options.existing === true));
+  held.useSync((at) => checkMemberFile(at, config));
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
   const etcd = new EtcdFace(clock, metrics.etcdCalls.meterCall);
   // A start that fails may have connections waiting.
   defer(() => etcd.close());
-  const isEtcdMember = options.ports !== undefined;
   const backups = new BackupReport({ isMetricsOnly: isEtcdMember });
   const { pki } = dataPaths(options.dataDir);
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
@@ -156,6 +161,8 @@ async function assemble(
     config: {
       ...config,
       ...proofsOf(options, membership),
+      // Its votes were in the log, even if state and log are gone together (R66).
+      isLogCreationAllowed: options.existing !== true && !held.useSync(hasHadLog),
       ...keptBy(options),
       slowThresholds: {
         applyMs: options.warningApplyDuration,
@@ -198,7 +205,7 @@ async function assemble(
   const replica = await unlessLostFirst(opening, lost).finally(() => slow.end());
   hasListened = true;
   defer(() => replica.close());
-  held.confirm();
+  held.useSync(noteLogCreated);
   defer(disk.waitForDescriptors(context));
   defer(() => etcd.close());
   defer(await followCluster(replica, membership, ports, known, context));
@@ -238,8 +245,6 @@ function proofsOf(options: StartReplicaOptions, { tls }: Membership): Partial<Re
     isMutuallyAuthenticated: tls !== undefined,
     hasCertifiedPeers: options.ports !== undefined && hasCertifiedPeers(options.ports),
     joinLogin: joinLoginOf(options.joinUser),
-    // Its votes were in the log, even if state and log are gone together (R66).
-    isLogCreationAllowed: options.existing !== true,
   };
 }
 

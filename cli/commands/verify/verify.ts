@@ -4,6 +4,7 @@ import { CommandError } from '../../../base/failure';
 import { memberDirectories } from '../../../runtime/admin/member-directories';
 import { readStoppedMember } from '../../../runtime/admin/offline-member';
 import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-directory';
+import { hasHadLog } from '../../../runtime/data-dir/lost-data';
 import type { OfflineMember } from '../../../store/backup/offline-member';
 import { verifyMember } from '../../../store/backup/verify';
 import { print, printLines } from '../../output/print';
@@ -32,8 +33,10 @@ async function verdictOf(member: OfflineMember): Promise<string> {
   }
   const cluster = readClusterFile(dataPaths(dirname(member.location)));
   const listed = cluster?.members.find(({ memberId }) => memberId === member.memberId);
-  if (listed?.hasStarted !== true) return 'no data, as after an interrupted first start';
+  const hasRun = listed?.hasStarted === true || hasHadLog(member.location);
+  if (!hasRun) return 'no data, as after an interrupted first start';
   throw new CommandError(
-    'CORRUPT STATE: the database is missing, and so is the WAL; replace the member.',
+    'CORRUPT STATE: the database is missing, and so is the WAL; replace the member, or ' +
+      'restore a backup.',
   );
 }

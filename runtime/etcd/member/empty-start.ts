@@ -6,20 +6,15 @@ import type { HeldDirectory } from '../../../base/node/held-directory';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import { redialMsOf } from '../../../raft/service';
 import { tokenDigest, type FirstIdentity } from '../../../store/replica';
+import { ETCD_STEPS, hasHadLog } from '../../data-dir/lost-data';
 import { readMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
 import { startEmpty, type EmptyStartOptions } from '../../replica/start-empty';
 import type { EmptyStartPorts } from '../../replica/start-empty';
 import { joinLoginOf } from '../../replica/join-login';
 import { clusterIdOf, DEFAULT_TOKEN, type BootstrapFlags, type EtcdIdentity } from './identity';
+import { hasNotice } from './retire-etcd';
 
-const RECOVERY =
-  'To go on with the remaining data, restart one member that has it with --force-new-cluster, ' +
-  'and then start the empty members as before. Or restore a backup with keelson snapshot restore';
-
-const REMEDIES: EmptyStartOptions['remedies'] = {
-  replace: (memberId) =>
-    `Otherwise run etcdctl member remove ${memberId}, then etcdctl member add. Or start it with ` +
-    '--self-heal, which does both.',
+const REMEDIES: Omit<EmptyStartOptions['remedies'], 'replace'> = {
   add: 'Run etcdctl member add first.',
   adopt:
     'That one has another --initial-cluster or --initial-cluster-token. To join it, set ' +
@@ -59,6 +54,9 @@ export async function identifyEmptyMember(
 ): Promise<MemberFile> {
   const { selfHeal, isExisting, isForced, backupDir, raft = RAFT_DEFAULTS } = bootstrap;
   const stored = directory.useSync(readMemberFile);
+  const isAdded = typeof stored === 'object' && stored.joins === true;
+  // The notice is written after `member.json`, and lies outside the member's directory.
+  const hasRun = stored === 'missing' ? hasNotice(listed.dataDir) : directory.useSync(hasHadLog);
   const withoutHealing = isExisting ? 'adopt' : 'found';
   const settings: EmptyStartOptions = {
     intent: selfHeal ? 'heal' : withoutHealing,
@@ -66,11 +64,11 @@ export async function identifyEmptyMember(
     members: listed.members.map((it) => ({ ...it, address: it.urls?.join() ?? it.address })),
     clusterId: listed.clusterId,
     token: tokenOf(bootstrap),
-    mayFound: !isExisting && !(typeof stored === 'object' && stored.joins === true),
+    mayFound: !isExisting && !isAdded && !hasRun,
     listenMs: redialMsOf(raft),
     location: listed.dataDir,
-    recovery: RECOVERY,
-    remedies: REMEDIES,
+    recovery: ETCD_STEPS.recovery,
+    remedies: { ...REMEDIES, replace: (memberId) => ETCD_STEPS.replace({ ...listed, memberId }) },
     joinLogin: joinLoginOf(selfHeal?.joinUser),
     otherFiles: 'rejected',
     backupDir,
@@ -78,7 +76,7 @@ export async function identifyEmptyMember(
   try {
     return await startEmpty(directory, settings, ports, (identity, anchored) => {
       const file = memberFileOf(listed, identity);
-      writeMemberFile(anchored, { ...file, wasForced: isForced });
+      writeMemberFile(anchored, { ...file, isNew: true, wasForced: isForced });
       return file;
     });
   } catch (error) {

@@ -1,7 +1,7 @@
 /** `openStore` in this process. Killed and blocked processes are in the long test. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Worker } from 'node:worker_threads';
@@ -11,6 +11,7 @@ import { builtPath, packageRoot } from '../../../base/node/package-info';
 import { nullLogger } from '../../../base/ports/logger';
 import { storeError } from '../../../store/errors';
 import { kvConformance } from '../../../store/kv-conformance';
+import { checkMemberFile, requireMemberFile } from '../../data-dir/member-file';
 import {
   connectStore,
   isStoreError,
@@ -183,6 +184,37 @@ t.test('the end of its thread reaches the program, which can open it again', asy
   t.same(errors, ['the store has stopped']);
   await using again = await openStore({ directory });
   t.equal(await valueOf(again, 'key'), 'kept');
+});
+
+t.test('a store that has run never opens empty, but a crashed first start does', async (t) => {
+  const root = t.testdir({ aside: {} });
+  const [directory, aside] = [join(root, 'store'), join(root, 'aside')];
+  const first = await openStore({ directory });
+  await first.put('key', 'kept');
+  await first.close();
+  const move = (name: string, from: string, to: string) =>
+    renameSync(join(from, name), join(to, name));
+  for (const name of ['wal', 'state']) move(name, directory, aside);
+  const lost = { code: 'RAFT_DIRECTORY_UNUSABLE', message: /store is missing.* restoreStore/ };
+  await t.rejects(openStore({ directory }), lost);
+  for (const name of ['wal', 'state']) mkdirSync(join(directory, name));
+  await t.rejects(openStore({ directory, shared: true }), lost, 'volumes that are not mounted');
+  for (const name of ['wal', 'state']) move(name, aside, directory);
+  const again = await openStore({ directory });
+  t.equal(await valueOf(again, 'key'), 'kept');
+  await again.close();
+
+  // Another file remains, and the state has applied nothing, as if it was never flushed.
+  for (const name of ['wal', 'state']) move(name, directory, aside);
+  mkdirSync(join(directory, 'wal'));
+  move('wal/lineage', aside, directory);
+  await t.rejects(openStore({ directory }), /WAL .* is missing.* snapshot restore/);
+
+  const crashed = join(root, 'crashed');
+  mkdirSync(crashed);
+  checkMemberFile(crashed, requireMemberFile(directory));
+  await using fresh = await openStore({ directory: crashed });
+  t.equal(await valueOf(fresh, 'key'), undefined);
 });
 
 t.test('a directory with foreign files is left as it is', async (t) => {

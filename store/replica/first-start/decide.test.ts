@@ -295,7 +295,10 @@ t.test('without self-healing, a founder starts late only if its ID has never run
   t.match(beside([unstarted, B], { logs: ['b=1'] }), { kind: 'found', logs: ['b=1', 'a=1'] });
   t.equal(beside([unstarted, B], {}, false).kind, 'wait', 'the list may be old');
   t.equal(beside([]).kind, 'wait');
-  const hasRun = { kind: 'stop', reason: /already started once, but DIR has no data.* Replace it/ };
+  const reason = /already started once, but DIR has no data.* Replace it.* quorum.* Recover/;
+  const hasRun = { kind: 'stop', reason };
+  const unseen = { ...running(B, {}, [unstarted, B]), isCurrent: true };
+  t.match(decision([unseen], { intent: 'found', mayFound: false }), hasRun, 'it knows better');
   t.match(beside([A, B], {}, false), hasRun);
   t.match(beside([unstarted, B], { logs: ['a=2', 'b=1'] }), hasRun, 'another log was agreed on');
   t.match(beside([B]), { kind: 'stop', reason: /Add it/ });

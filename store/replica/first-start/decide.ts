@@ -8,6 +8,7 @@ import { describeMissingFounders } from '../../../raft/service';
 import { compareFoundings, describeSize, markIn, TWO_FOUNDINGS_REMEDY } from '../../founding';
 import type { MemberAddress, MemberList } from '../../membership';
 import { decideFounding, isEmpty } from './founders';
+import { describeLossRemedy } from './loss-remedy';
 import { missingToken, whyForeign } from './own-cluster';
 import {
   CONFIRM_MS,
@@ -55,7 +56,10 @@ function decideLateStart(own: EmptyMember, view: View): Decision {
   if (refusal !== undefined) return { kind: 'stop', reason: refusal };
   // Any other list may be from before this member's earlier life.
   const current = peers.find(({ isCurrent }) => isCurrent === true);
-  if (current !== undefined) return { kind: 'found', logs: [...logsOf(current), view.ownLog] };
+  if (current !== undefined) {
+    if (!own.mayFound) return { kind: 'stop', reason: hasRun(own, ownEntry(own)) };
+    return { kind: 'found', logs: [...logsOf(current), view.ownLog] };
+  }
   const loss = lostAll(own, view);
   if (loss === undefined) return { kind: 'wait', reason: describeWait(own, view.reports) };
   const reason = `${own.name} has no data in ${own.location}, but its cluster has run: ${loss}.`;
@@ -85,11 +89,12 @@ function notListed(own: EmptyMember, { listed }: RunningPeer): string {
   );
 }
 
-function hasRun({ location, remedies }: EmptyMember, { memberId }: MemberAddress): string {
-  return (
-    `Member ${memberId} has already started once, but ${location} has no data. It could vote ` +
-    `twice, so it cannot rejoin. If its volume is missing, mount it. ${remedies.replace(memberId)}`
-  );
+function hasRun(
+  { location, remedies, recovery }: EmptyMember,
+  { memberId }: MemberAddress,
+): string {
+  const remedy = describeLossRemedy(remedies.replace(memberId), recovery);
+  return `Member ${memberId} has already started once, but ${location} has no data. ${remedy}`;
 }
 
 /** The lists were read after a read barrier, so they have every addition. */
@@ -134,7 +139,10 @@ function decideJoin(own: EmptyMember, reports: readonly PeerReport[]): Decision 
 
 function decideHealing(own: EmptyMember, view: View): Decision {
   const { reports, misdirection } = view;
-  if (reports.length === 0) return cannotHeal(own, 'its settings list no other member');
+  if (reports.length === 0) {
+    const remedy = 'If its volume is missing, mount it. Otherwise start it without self-healing';
+    return cannotHeal(own, `its settings list no other member. ${remedy}`);
+  }
   // A duplicate elsewhere would otherwise evict the real member during its next restart.
   if (misdirection !== undefined) {
     const { address } = ownEntry(own);
@@ -205,7 +213,7 @@ function lostQuorum(
   return (
     `${lost.length} of ${voters.length} voters have lost their data (${namesOf(lost)}), so no ` +
     `quorum can replace them. What remains is on ${namesOf(kept)}, and may lack the latest ` +
-    `writes. If their volumes are missing, mount them. ${recovery}`
+    `writes. If their volumes are missing, mount them. Otherwise ${recovery}`
   );
 }
 
@@ -214,11 +222,14 @@ function lostAll(own: EmptyMember, { reports, emptied, backups }: View): string 
   const backup = backups.kind === 'found' ? backups.file : undefined;
   if (emptied.length < reports.length || (own.mayFound && backup === undefined)) return undefined;
   const loss = 'no member has data. If their volumes are missing, mount them. Otherwise';
-  if (backup === undefined) return `${loss} only a backup can help: see keelson snapshot restore`;
+  const anew = 'To start empty on purpose, found a cluster in new directories';
+  if (backup === undefined) {
+    return `${loss} only a backup can help: see keelson snapshot restore. ${anew}`;
+  }
   const restore =
     `${loss} restore all members from one and the same file, the newest that any of them names. ` +
     `Add the flags that docs/store/self-healing.md names to keelson snapshot restore ${backup}`;
-  if (!own.mayFound) return restore;
+  if (!own.mayFound) return `${restore}. ${anew}, with another --backup-dir`;
   return (
     `${restore}. To start empty on purpose, move the cluster's backups aside, or set another ` +
     '--backup-dir'

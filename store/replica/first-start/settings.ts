@@ -34,7 +34,7 @@ export interface EmptyMember {
   readonly listenMs: number;
   /** The member's directory, for messages. */
   readonly location: string;
-  /** What the administrator is told to do if the quorum is lost. */
+  /** What the administrator is told to do if the quorum is lost, as the end of a sentence. */
   readonly recovery: string;
   readonly remedies: Remedies;
 }

@@ -7,17 +7,15 @@ import { raftError } from '../../../../raft';
 import { redialMsOf } from '../../../../raft/service';
 import type { FirstIdentity } from '../../../../store/replica';
 import { memberIdOf } from '../../../data-dir/data-directory';
+import { LIBRARY_STEPS } from '../../../data-dir/lost-data';
 import { writeMemberFile } from '../../../data-dir/member-file';
 import { startEmpty, type EmptyStartOptions } from '../../../replica/start-empty';
 import type { EmptyStartPorts } from '../../../replica/start-empty';
 import { writeKnownPeers } from '../../../replica/known-peers';
 import type { MemberPlan } from './plan';
 
-const RECOVERY =
-  'Otherwise close all members, and call restoreStore for each with the same backup and time';
 const NEW_MEMBER = 'a new directory with a new "id" and "join: true".';
-const REMEDIES: EmptyStartOptions['remedies'] = {
-  replace: () => `Otherwise remove the member with memberRemove, then open ${NEW_MEMBER}`,
+const REMEDIES: Omit<EmptyStartOptions['remedies'], 'replace'> = {
   add: `They belong to different clusters, or it was removed. Check "members", or open ${NEW_MEMBER}`,
   adopt: 'All founders need the same "members" and "cluster". A later member needs "join: true".',
 };
@@ -45,8 +43,8 @@ export async function identifyMember(
       mayFound,
       listenMs: redialMsOf(config.raft),
       location,
-      recovery: RECOVERY,
-      remedies: REMEDIES,
+      recovery: LIBRARY_STEPS.recovery,
+      remedies: { ...REMEDIES, replace: () => LIBRARY_STEPS.replace(config) },
       joinLogin: config.joinLogin,
       signal,
       otherFiles: 'allowed',
@@ -66,6 +64,6 @@ function store(directory: string, name: string, identity: FirstIdentity): void {
   if (identity.kind === 'founder') return;
   const { clusterId } = identity;
   const memberId = identity.kind === 'added' ? identity.memberId : memberIdOf(clusterId, name);
-  writeMemberFile(directory, { clusterId, memberId, name });
+  writeMemberFile(directory, { clusterId, memberId, name, isNew: true });
   if (identity.kind === 'added') writeKnownPeers(directory, identity.members);
 }

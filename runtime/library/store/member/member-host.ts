@@ -17,6 +17,8 @@ import { LevelEngineSet } from '../../../../store/engine/level/level-engine-set'
 import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
 import type { FirstStartWait, Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
+import { hasHadLog, LIBRARY_STEPS, noteLogCreated } from '../../../data-dir/lost-data';
+import { rejectLostData } from '../../../data-dir/lost-data';
 import {
   checkMemberFile,
   lockMemberDirectory,
@@ -139,8 +141,9 @@ export class MemberHost {
       });
     const { random } = systemRandom();
     const { random: logRandom } = systemRandom();
+    const isLogCreationAllowed = config.isLogCreationAllowed !== false && !held.useSync(hasHadLog);
     const replica = await openOnFullDisk({
-      config: { ...config, votesOnceCaughtUp: true, announcesAddress: true },
+      config: { ...config, isLogCreationAllowed, votesOnceCaughtUp: true, announcesAddress: true },
       clock,
       random,
       logRandom,
@@ -175,6 +178,8 @@ export class MemberHost {
       await Promise.race([ended, this.#takeAddress(plan, held, replica, defer)]);
       await this.#checkMembers(plan, replica);
     }
+    // Not earlier: a first start that fails takes its log back.
+    held.useSync(noteLogCreated);
     network.rejectsClients = false;
     if (folder !== undefined) {
       await this.#clearOverdue(folder, { replica, isShared, ended }, defer);
@@ -189,7 +194,8 @@ export class MemberHost {
     defer(() => {
       if (this.#isUnseenFounder(plan)) undo();
     });
-    held.useSync((at) => checkMemberFile(at, plan.config, false, 'allowed'));
+    held.useSync((at) => checkMemberFile(at, plan.config, 'allowed'));
+    held.useSync((at) => rejectLostData(at, plan.config, { steps: LIBRARY_STEPS }));
     held.useSync(requireNotRejected);
   }
 

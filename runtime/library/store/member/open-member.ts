@@ -20,6 +20,7 @@ import {
 } from '../../../../store/replica/first-start/first-start-files';
 import { createKvClient, withLogin, type KvClientOptions } from '../../../../store/wire';
 import { readOptionalFile } from '../../../data-dir/data-directory';
+import { hasHadLog } from '../../../data-dir/lost-data';
 import { lacksData } from '../../../data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { requireStartChoice, warnOfEmptyStart, type RaftLogger } from '../../raft/options';
@@ -30,7 +31,7 @@ import { addMember, join } from './join';
 import { isGrowing, watchJoin } from './join-watch';
 import { startMemberThread } from './member-thread';
 import { OwnMember } from './own-member';
-import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
+import { checkOptions, peerNetworkOf, peerOptionsOf, planMember, rejectFile } from './plan';
 
 /** Ample for founders that all respond to agree, unless their options differ. */
 const AGREEMENT_MS = 2_000;
@@ -101,7 +102,9 @@ export async function openMember(given: DurableOptions): Promise<OpenedStore> {
 /** Whether it must agree with others on a founding. `selfHeal` finds that out by itself. */
 function isNewFounder({ directory, members = {}, ...options }: DurableOptions): boolean {
   const mayFound = options.bootstrap === true && options.join !== true && options.selfHeal !== true;
-  return mayFound && Object.keys(members).length > 1 && lacksData(directory);
+  if (!mayFound || Object.keys(members).length <= 1) return false;
+  rejectFile(directory);
+  return lacksData(directory) && !hasHadLog(directory);
 }
 
 function hasBegunFounding({ directory, bootstrap }: DurableOptions): boolean {
@@ -163,7 +166,8 @@ async function identifyIfEmpty(
   const { identifyMember } = require('./identify-member') as typeof Identify;
   const ports = { ...edges, logger: adaptLogger(sink, new Map(), {}) };
   const plan = planMember({ ...options, bootstrap: true, join: false });
-  const mayFound = options.bootstrap !== false && !join && plan.config.isJoining !== true;
+  const hasRun = plan.config.isJoining === true || hasHadLog(directory);
+  const mayFound = options.bootstrap !== false && !join && !hasRun;
   const empty = { ...plan, mayFound, signal: options.signal };
   if (selfHeal) return identifyMember({ ...empty, intent: 'heal' }, ports);
   if (existsSync(`${directory}/member.json`)) return undefined;
