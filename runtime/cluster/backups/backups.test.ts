@@ -301,11 +301,30 @@ t.test('an empty member finds the backups of its cluster (S68)', async (t) => {
   const members = [{ ...MEMBER, address: 'other:2380' }];
   t.equal(await found({ clusterId, members }), 'none', 'another cluster with the same names');
   writeFileSync(join(directory, named('120000', `${CLUSTER}-m3`)), 'damaged');
-  t.equal(await found(), named('120000', `${CLUSTER}-m3`));
+  const find = () => earlierBackupFinder(directory, settings)();
+  t.match(await find(), /T120000Z.snapshot \(unreadable\), .*T110000Z.snapshot \(revision 2,/);
   const link = join(directory, 'link');
   t.equal(await earlierBackupFinder(link, settings)(), undefined);
   symlinkSync('unmounted', link);
   await t.rejects(earlierBackupFinder(link, settings)(), /link whose target is missing/);
+});
+
+t.test('the backup of an empty start by mistake does not hide the earlier ones', async (t) => {
+  const directory = t.testdir();
+  const save = (time: string, options: Parameters<typeof writeSnapshot>[1]) =>
+    writeSnapshot(join(directory, named(time, `${CLUSTER}-m1`)), options);
+  const offered = async () => {
+    const settings = { clusterId: CLUSTER, name: 'm1', members: [MEMBER] };
+    return (await earlierBackupFinder(directory, settings)())?.match(/\d{6}(?=Z)|revision \d+/g);
+  };
+  await save('100000', { puts: 2 });
+  await save('110000', { puts: 3 });
+  t.same(await offered(), ['110000']);
+  await save('120000', { puts: 1 });
+  t.same(await offered(), ['120000', 'revision 2', '110000', 'revision 4'], 'an old copy');
+  await save('120000', { puts: 1, logId: 'f'.repeat(16) });
+  await save('130000', { puts: 5, logId: 'f'.repeat(16) });
+  t.same(await offered(), ['130000', 'revision 6', '110000', 'revision 4'], 'another founding');
 });
 
 t.test('a backup directory that hangs cannot freeze the member: no call blocks', async (t) => {

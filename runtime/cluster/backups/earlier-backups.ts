@@ -3,22 +3,29 @@ import { lstat, stat } from 'node:fs/promises';
 import { CommandError } from '../../../base/failure';
 import { systemCode } from '../../../base/node';
 import { sharesHost } from '../../../base/peer-address';
+import { compareFoundings } from '../../../store/founding';
 import type { FirstStartOptions } from '../../../store/replica';
-import { backupFiles, readBackup, type BackupFile } from './backup-files';
+import { backupFiles, readBackup, type BackupContent, type BackupFile } from './backup-files';
 import { EMPTY_REVISION } from './own-backups';
 
 type Settings = Pick<FirstStartOptions, 'clusterId' | 'name' | 'members'>;
 type Search = () => Promise<string | undefined>;
 
+/** A backup with data. `content` is undefined if it cannot be read. */
+interface Found {
+  readonly path: string;
+  readonly content: BackupContent | undefined;
+}
+
 /** A cluster's ID, and that of a copied or moved directory. Other forms add a member's name. */
 const OWNER_OF_UP = /^[0-9a-f]{16}(-[0-9a-f]{16})?$/;
 
 /**
- * Returns a search for the newest backup with data. It can be repeated, since the directory may be
- * mounted late too. It rejects after an I/O error.
+ * Returns a search for the file to restore, or for a text that lists those to choose from. It can be
+ * repeated, since the directory may be mounted late too. It rejects after an I/O error.
  */
 export function earlierBackupFinder(directory: string, settings: Settings): Search {
-  return finder(directory, (file) => isOfCluster(file, settings));
+  return finder(directory, (file) => ofCluster(file, settings));
 }
 
 /**
@@ -26,17 +33,20 @@ export function earlierBackupFinder(directory: string, settings: Settings): Sear
  * cluster's ID with it, so the backups of any such cluster may be its own.
  */
 export async function rejectBackupsOfUp(directory: string, dataDir: string): Promise<void> {
-  const file = await finder(directory, isOfUp)();
+  const file = await finder(directory, ofUp)();
   if (file === undefined) return;
   throw new CommandError(
-    `${dataDir} has no cluster, but ${file} is the backup of one. If a volume is missing, mount ` +
-      `it. If the data is lost, run keelson snapshot restore ${file} --data-dir with a new ` +
-      'directory. To start empty on purpose, move the backups aside, or set another --backup-dir.',
+    `${dataDir} has no cluster, but ${directory} has the backup of one. If a volume is missing, ` +
+      'mount it. To start empty on purpose, move the backups aside, or set another --backup-dir. ' +
+      `If the data is lost, choose a new --data-dir for keelson snapshot restore ${file}`,
   );
 }
 
-function finder(directory: string, isOwn: (file: BackupFile) => Promise<boolean>): Search {
-  const verdicts = new Map<string, boolean>();
+function finder(
+  directory: string,
+  ifOwn: (file: BackupFile) => Promise<Found | undefined>,
+): Search {
+  const verdicts = new Map<string, Found | undefined>();
   return async () => {
     const files = await backupFiles(directory).catch((error: unknown) => {
       // The member can never have saved a backup there. The schedule reports such a directory.
@@ -44,13 +54,36 @@ function finder(directory: string, isOwn: (file: BackupFile) => Promise<boolean>
       throw error;
     });
     if (files.length === 0) await rejectBrokenLink(directory);
+    const own: Found[] = [];
     for (const file of files.toReversed()) {
-      const isEarlier = verdicts.get(file.path) ?? (await isOwn(file));
-      verdicts.set(file.path, isEarlier);
-      if (isEarlier) return file.path;
+      const found = verdicts.has(file.path) ? verdicts.get(file.path) : await ifOwn(file);
+      verdicts.set(file.path, found);
+      if (found !== undefined) own.push(found);
     }
-    return undefined;
+    return describeChoice(own.filter((each, at) => !own.slice(0, at).some(covering(each))));
   };
+}
+
+/** The newest backup may be that of a start on an empty directory, or on an old copy. */
+function covering({ content: older }: Found): (newer: Found) => boolean {
+  return ({ content: newer }) => {
+    if (older === undefined) return true;
+    if (newer?.clusterId !== older.clusterId || newer.revision < older.revision) return false;
+    return compareFoundings(newer.logs, older.logs) !== 'other';
+  };
+}
+
+function describeChoice(newestFirst: readonly Found[]): string | undefined {
+  if (newestFirst.length <= 1) return newestFirst[0]?.path;
+  const files = newestFirst.map(({ path, content }) =>
+    content === undefined
+      ? `${path} (unreadable)`
+      : `${path} (revision ${content.revision}, ${content.bytes} bytes)`,
+  );
+  return (
+    'FILE. The newest backup may lack the data, as after an empty start by mistake. Compare ' +
+    `these with keelson snapshot inspect, and choose FILE: ${files.join(', ')}`
+  );
 }
 
 /** A missing target is probably a volume that is not mounted yet. */
@@ -60,24 +93,25 @@ async function rejectBrokenLink(directory: string): Promise<void> {
   throw new CommandError(`${directory} is a link whose target is missing`);
 }
 
-async function isOfUp({ path, owner, isPartial }: BackupFile): Promise<boolean> {
-  if (isPartial || !OWNER_OF_UP.test(owner)) return false;
+async function ofUp({ path, owner, isPartial }: BackupFile): Promise<Found | undefined> {
+  if (isPartial || !OWNER_OF_UP.test(owner)) return undefined;
   const content = await readBackup(path);
-  return content === undefined || content.revision > EMPTY_REVISION;
+  return content === undefined || content.revision > EMPTY_REVISION ? { path, content } : undefined;
 }
 
 /** The cluster has another ID than its settings give if it has grown, or was recovered. */
-async function isOfCluster(
+async function ofCluster(
   { path, owner, isPartial }: BackupFile,
   { clusterId, name, members }: Settings,
-): Promise<boolean> {
+): Promise<Found | undefined> {
   const hasClusterId = `${owner}-`.startsWith(`${clusterId}-`);
   const isOfMember = members.some((each) => owner.endsWith(`-${encodeURIComponent(each.name)}`));
-  if (isPartial || !(hasClusterId || isOfMember)) return false;
+  if (isPartial || !(hasClusterId || isOfMember)) return undefined;
   const content = await readBackup(path);
   // A file that cannot be read may still have the data.
-  if (content === undefined) return hasClusterId;
-  if (content.revision <= EMPTY_REVISION) return false;
+  if (content === undefined) return hasClusterId ? { path, content } : undefined;
+  if (content.revision <= EMPTY_REVISION) return undefined;
   const address = members.find((each) => each.name === name)?.address ?? '';
-  return hasClusterId || content.members.some((each) => sharesHost(each.address, address));
+  const isOwn = hasClusterId || content.members.some((each) => sharesHost(each.address, address));
+  return isOwn ? { path, content } : undefined;
 }

@@ -143,7 +143,10 @@ t.test('backups and settings forbid a founding, but no healing', (t) => {
     once: { forMs: 3000 },
   });
   const forbidden = { mayFound: false };
-  t.match(decision(all, forbidden, backup), { kind: 'stop', reason: /restore FILE\.$/ });
+  t.match(decision(all, forbidden, backup), {
+    kind: 'stop',
+    reason: /FILE\. [^.]* new directories/,
+  });
   t.match(decision(all, forbidden), { kind: 'stop', reason: /only a backup can help/ });
   t.equal(kindOf([empty(B), silent(C)], {}, backup), 'wait');
   t.equal(kindOf([empty(B), silent(C)], {}, { ...backup, emptied: ['b:1', 'c:1'] }), 'stop');

@@ -69,6 +69,7 @@ export interface RunningPeer extends PeerReport {
 /** What the member's backup directory has of the cluster that it would found. */
 export type Backups =
   | { readonly kind: 'none' }
+  /** `file` is a path, or a text that lists several to choose from. */
   | { readonly kind: 'found'; readonly file: string }
   | { readonly kind: 'unknown'; readonly reason: string };
 
