@@ -47,12 +47,12 @@ export async function downloadSnapshot(
       reasons.push(`${address}: ${error.message}`);
     }
   }
+  const stale = options.serializable
+    ? ''
+    : " If the cluster has lost quorum, --serializable saves one replica's possibly stale state.";
   throw new CommandError(
-    `No replica provided a snapshot. ${reasons.join('; ')}` +
-      (options.serializable
-        ? ''
-        : ". If the cluster has lost quorum, --serializable saves one replica's possibly " +
-          'stale state.'),
+    `No replica provided a snapshot. ${reasons.join('; ')}.${stale} To save a member that serves ` +
+      'none, stop it, and run keelson snapshot salvage DIRECTORY FILE.',
   );
 }
 

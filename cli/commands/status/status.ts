@@ -105,6 +105,12 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
   }
   const command = storage === 'member' ? '`keelson etcd`' : '`keelson up` or `keelson serve`';
   if (lost.length === rows.length) {
+    if (lost.some(({ reason }) => reason === 'refused')) {
+      throw new CommandError(
+        'No member serves yet. One that has refused is running, but still starts, or waits for ' +
+          'the other founders. Its log has the reason.',
+      );
+    }
     throw (
       (storage === 'member' ? undefined : stoppedClusterError(flags)) ??
       new CommandError(`No member is reachable. Is ${command} running?`)
