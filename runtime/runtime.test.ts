@@ -220,6 +220,28 @@ async function siblings(t: Test, replicas: number) {
   };
 }
 
+t.test('a replica that is an old copy, or gone, stops before it meets a peer', async (t) => {
+  const { at } = await siblings(t, 3);
+  const cluster = await startCluster(at('a'));
+  const kv = createKvClient({ ...context, ...openStoreAccess(at('a')) });
+  await kv.optimisticPut(utf8('key'), utf8(''), 0 as Revision);
+  kv.close();
+  await cluster.close();
+  const paths = dataPaths(at('a').dataDir);
+  const { members } = requireClusterFile(paths);
+  const fileOf = (name: string) => join(paths.member(name), 'peer-runs.json');
+  const witness = members.find(({ name }) => existsSync(fileOf(name)))!.name;
+  const runs = readFileSync(fileOf(witness), 'utf8');
+  const { name } = members.find(({ memberId }) => runs.includes(memberId))!;
+  const start = () => startReplica({ ...at('a'), name, profile: 'up', existing: true }, context);
+  await (await start()).close();
+  writeFileSync(fileOf(witness), runs.replaceAll(/"term":\d+/g, '"term":99'));
+  await t.rejects(start(), new RegExp(`old copy.* reached term 99.* restore \\S+${witness} `));
+  renameSync(paths.member(name), join(paths.root, 'aside'));
+  await t.rejects(start(), /is missing.* member remove.* quorum.* snapshot restore/);
+  t.notOk(existsSync(paths.member(name)), 'a directory that is moved back would end up inside');
+});
+
 t.test('a copy runs beside its original as an independent cluster', async (t) => {
   const { at, copy, addresses } = await siblings(t, 3);
   const start = async (name: string) => {

@@ -14,7 +14,7 @@ import { isSplitError } from '../node/history-guard';
 import { isOldCopyError } from '../transport/peer-runs';
 
 /** The libraries keep their peers' verdict in this file too. */
-const REJECTED_FILE = 'rejected';
+export const REJECTED_FILE = 'rejected';
 
 interface Options {
   readonly disk: Disk;

@@ -24,7 +24,7 @@ const OLD_COPY_REMEDY =
   'self-healing, move the copy aside and start it empty';
 
 /** A member's term, and an index up to which its log was durable in that term. */
-interface Reach {
+export interface Reach {
   readonly term: number;
   readonly index: number;
 }
@@ -59,11 +59,7 @@ export class PeerRuns implements Runs {
     const { log, clock, remembered = [] } = options;
     this.#options = options;
     this.#peers = new Map(remembered.map((each) => [each.memberId, { ...each }]));
-    this.start = {
-      startedMs: Math.max(0, Math.floor(clock.wallMs())),
-      term: log.initialState().hardState?.term ?? 0,
-      index: log.lastIndex(),
-    };
+    this.start = { startedMs: Math.max(0, Math.floor(clock.wallMs())), ...reachOf(log) };
   }
 
   records(): readonly PeerRun[] {
@@ -82,8 +78,9 @@ export class PeerRuns implements Runs {
     const { memberId, logId, run: start } = hello;
     const seen = this.#peers.get(memberId);
     if (seen?.logId !== logId) return undefined;
-    if (start === undefined || seen.run === runOf(hello) || reaches(start, seen)) return undefined;
-    const reason = `it started at ${describe(start)}, but had reached ${describe(seen)}`;
+    if (start === undefined || seen.run === runOf(hello)) return undefined;
+    const reason = describeFallback(start, seen);
+    if (reason === undefined) return undefined;
     const text = 'rejected a member that runs on an old copy of its directory';
     this.#log(`${text}. ${OLD_COPY_REMEDY}`, memberId, reason);
     return { code: CLOSE_CODES.oldCopy, message: reason };
@@ -119,6 +116,17 @@ export class PeerRuns implements Runs {
     this.#loggedMs.set(peer + text, nowMs);
     logger.error(text, { peer, reason });
   }
+}
+
+/** Where a run begins. Call this before the log is written. */
+export function reachOf(log: PeerRunsOptions['log']): Reach {
+  return { term: log.initialState().hardState?.term ?? 0, index: log.lastIndex() };
+}
+
+/** Undefined unless a run begins before what a peer has seen of an earlier one. */
+export function describeFallback(start: Reach, seen: Reach): string | undefined {
+  if (reaches(start, seen)) return undefined;
+  return `it started at ${describe(start)}, but had reached ${describe(seen)}`;
 }
 
 /** The error that ends a member whose log lacks what it has acknowledged. */

@@ -11,9 +11,12 @@ function runIn(t: Test, files: Parameters<Test['testdir']>[0]): Promise<void> {
 }
 
 t.test('the error names the store of keelson etcd in the current folder', (t) =>
-  t.rejects(runIn(t, { 'default.etcd': ofEtcd(), src: {}, 'notes.txt': '' }), {
-    message: /^No cluster found in .* has a store: pass --data-dir default\.etcd\.$/,
-  }),
+  t.rejects(
+    runIn(t, { 'default.etcd': ofEtcd(), 'half.restoring': ofLibrary(), src: {}, 'notes.txt': '' }),
+    {
+      message: /^No cluster found in .* has a store: pass --data-dir default\.etcd\.$/,
+    },
+  ),
 );
 
 t.test('it names stores of openStore and keelson up, quoted for a shell', (t) =>

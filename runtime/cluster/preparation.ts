@@ -30,6 +30,7 @@ import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from './supervisor/supervisor';
 import { usesExternalAuth } from '../external-auth-settings';
 import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../settings';
+import { rejectLostMajority } from './lost-replicas';
 import { readUpFile } from './up-file';
 import { historyOf } from '../replica/history';
 import { LOOPBACK, type ClusterOptions } from './options';
@@ -151,6 +152,8 @@ export async function ensureClusterFile(
         `${count}. Omit --replicas, or use a different --data-dir.`,
     );
   }
+  // Self-healing asks the remaining members, which know who votes.
+  if (options.selfHeal !== true) await rejectLostMajority(existing, paths, options.backupDir);
   return existing.storage === 'etcd' ? setStorage(paths, undefined) : existing;
 }
 

@@ -15,7 +15,7 @@ import type { RunningBackups } from './backups/start-backups';
 import { startPlannedBackups } from './backups/start-planned';
 import {
   dataPaths,
-  makePrivateDirectory,
+  makeDataDirectory,
   readClusterFile,
   requireClusterFile,
   type ClusterFile,
@@ -32,6 +32,7 @@ import { Supervisor } from './supervisor/supervisor';
 import { writeAdminKubeconfig, type ClusterAccess } from './admin-kubeconfig';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
 import { awaitProcesses } from './await-processes';
+import { rejectRejectedMajority } from './lost-replicas';
 import { openFrontPort, type FrontPort } from './front-port';
 import {
   apiServerNames,
@@ -89,8 +90,7 @@ export async function prepareCluster(
   const warning = auditWarning(options);
   if (warning !== undefined) warn(warning);
   const paths = dataPaths(options.dataDir);
-  makePrivateDirectory(paths.root);
-  makePrivateDirectory(paths.logs);
+  makeDataDirectory(paths);
   const lock = await takeDirectory(paths);
   try {
     const inForce = { ...options, backupDir: backupPlan.schedule?.directory };
@@ -274,6 +274,7 @@ class SupervisedCluster implements Cluster {
   async #apiServersReady(): Promise<void> {
     const names = apiServerNames(this.#options);
     while (!this.#isStopping() && !names.every((name) => this.#supervisor.isReady(name))) {
+      if (this.#etcd === undefined) rejectRejectedMajority(this.#cluster, this.#paths);
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
   }

@@ -26,6 +26,7 @@ import { CommandError } from '../../base/failure';
 import { founderIdOf } from '../../store/replica/membership/founder-id';
 import { removeAbandonedFiles, temporaryOf } from './abandoned-files';
 import { atOwnPath, confirmOwnPath } from './own-directories';
+import { rejectUnfinishedRestore } from './unfinished-build';
 
 /** A member as `cluster.json` names it. */
 export interface ClusterMember {
@@ -187,6 +188,13 @@ export function holdsOneMember(paths: DataPaths): boolean {
   return existsSync(join(paths.root, 'member.json'));
 }
 
+/** Creates a cluster's directory with `logs/`, unless a restore needs it to stay empty. */
+export function makeDataDirectory(paths: DataPaths): void {
+  if (!existsSync(paths.cluster)) rejectUnfinishedRestore(paths.root);
+  makePrivateDirectory(paths.root);
+  makePrivateDirectory(paths.logs);
+}
+
 /** Reads `cluster.json` of a directory that must have one. */
 export function requireClusterFile(paths: DataPaths): ClusterFile {
   const cluster = readClusterFile(paths);
@@ -201,6 +209,12 @@ export function requireClusterFile(paths: DataPaths): ClusterFile {
     throw new CommandError(
       `${paths.root} is the directory of one member, such as openStore creates. ` +
         'To copy it into a cluster, close it, and pass it to `keelson snapshot restore`.',
+    );
+  }
+  if (existsSync(join(paths.root, 'keelson', 'lock'))) {
+    throw new CommandError(
+      `${paths.root} belongs to \`keelson etcd\`. If its member has yet to finish its first start, ` +
+        'its log names what it waits for.',
     );
   }
   throw new CommandError(

@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteForShell } from '../../base/encoding/shell';
 import { systemCode } from '../../base/node/errors';
+import { isBuildingName } from './unfinished-build';
 
 /** The files that mark a directory of `keelson up`, of `openStore` and of `keelson etcd`. */
 const MARKERS = ['cluster.json', 'member.json', 'keelson/member.json'];
@@ -11,6 +12,7 @@ const NAMED_MAX = 3;
 /** A sentence with the flag for each store directly in `folder`; undefined if it has none. */
 export function storesInFolderHint(folder: string): string | undefined {
   const stores = entriesOf(folder)
+    .filter((name) => !isBuildingName(name))
     .filter((name) => MARKERS.some((marker) => existsSync(join(folder, name, marker))))
     .sort();
   if (stores.length === 0) return undefined;

@@ -13,6 +13,11 @@ export function buildingPath(root: string, operation: BuildOperation): string {
   return `${root}.${SUFFIXES[operation]}`;
 }
 
+/** Whether `name` is that of a directory which is still being built. */
+export function isBuildingName(name: string): boolean {
+  return Object.values(SUFFIXES).some((suffix) => name.endsWith(`.${suffix}`));
+}
+
 /** The directory of a restore into `root`, which is beside or inside it. */
 export function findUnfinishedRestore(root: string): string | undefined {
   return [root, join(root, 'keelson')].map((it) => buildingPath(it, 'restore')).find(existsSync);

@@ -39,6 +39,7 @@ import { KnownPeers } from './known-peers';
 import { membershipOf, type IdentityOptions, type Membership } from './member-identity';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { MetricsPorts, tryMetricsPorts } from './metrics-ports';
+import { neighboursOf } from './neighbours';
 import { observeCluster } from './observe-cluster';
 import { olderCopiesBeside } from './older-copies';
 import { openOnFullDisk } from './open-on-full-disk';
@@ -180,6 +181,7 @@ async function assemble(
     disk,
     directory,
     olderCopies: () => olderCopiesBeside(directory),
+    neighbours: options.members === undefined ? neighboursOf(membership) : [],
     network: slow.network,
     onStartStep: slow.onStep,
     originOf,

@@ -121,6 +121,8 @@ export interface ReplicaOptions {
   readonly directory?: string;
   /** The paths of older copies of the member's data outside `disk`, which an erasure names. */
   readonly olderCopies?: () => Promise<readonly string[]>;
+  /** The directories of peers that lie beside its own. They are only read. */
+  readonly neighbours?: readonly (Pick<Disk, 'readFile'> & { readonly path: string })[];
   readonly network: Network;
   /** Checks clients' passwords. Without it, every client of the native protocol is trusted. */
   readonly credentials?: Credentials;

@@ -30,7 +30,7 @@ import { joinParts, type Parts } from './join-parts';
 import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
-import { readPeerRuns } from './membership/peer-runs-file';
+import { readPeerRuns, rejectOldCopy } from './membership/peer-runs-file';
 import { openFirstStart, type FirstStartFiles } from './first-start/first-start-files';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
@@ -76,6 +76,7 @@ export class Replica {
       options.onStartStep?.('reading the WAL');
       const first = await openFirstStart(options.disk, config);
       wal = await openLog(options, state, first);
+      await rejectOldCopy(options, wal);
       const agreedLogs = await first.onLogOpened(wal.identity.logId);
       const rebuiltMs = await lastRebuiltMs(options.disk);
       const clientUrls = await ClientUrls.open(options);

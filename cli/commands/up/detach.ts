@@ -6,7 +6,7 @@ import { spawn } from '../../../base/node/child-process';
 import { CommandError } from '../../../base/failure';
 import { serverArguments, serverVariables } from '../../../base/node/inheritance';
 import { withoutInherited } from '../../../base/node/inherited-descriptors';
-import { dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-directory';
+import { dataPaths, makeDataDirectory } from '../../../runtime/data-dir/data-directory';
 import { print } from '../../output/print';
 
 const DETACHED_VARIABLE = 'KEELSON_DETACHED';
@@ -36,9 +36,9 @@ export function startDetached(
   show: (line: string) => void = print,
   { cwd, env = process.env }: Pick<SpawnOptions, 'cwd' | 'env'> = {},
 ): Promise<void> {
-  const { logs } = dataPaths(dataDir);
-  makePrivateDirectory(logs);
-  const logFile = join(logs, 'up.log');
+  const paths = dataPaths(dataDir);
+  makeDataDirectory(paths);
+  const logFile = join(paths.logs, 'up.log');
   const log = openSync(logFile, 'a', 0o600);
   const readsInput = args.some((argument) => STANDARD_INPUT.test(argument));
   const words = [...serverArguments(), ...args];
