@@ -35,7 +35,8 @@ async function put(simulator: Simulator, kv: Kv, ...keys: string[]) {
 async function withOldCopy() {
   const world = new World('old copy');
   const { simulator } = world;
-  const [{ kv: latest }, { kv: copy }] = [await world.store(), await world.store()];
+  const { kv: latest } = await world.store();
+  const { kv: copy } = await world.store();
   const { process } = await world.serve('a', latest);
   const client = world.client(['a']);
   await put(simulator, client, 'a', 'b', 'c');

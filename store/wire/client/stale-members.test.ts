@@ -2,6 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
+import { retryUntilAborted } from '../../client/retry';
 import type { Revision } from '../../kv';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { World } from '../../test-support/wire-world';
@@ -72,7 +73,7 @@ async function founded(seed: string) {
   const sim = new SimReplicas(seed, 5, {}, { initial: 3 });
   const [r1, r2, r3, r4, r5] = sim.members as [SimMember, ...SimMember[]];
   for (const member of [r1, r2!, r3!]) await sim.start(member);
-  const { kv: admin } = sim.client(sim.endpoints.slice(1));
+  const { kv: admin, process } = sim.client(sim.endpoints.slice(1));
   const run = <T>(promise: Promise<T>) => sim.simulator.runUntilSettled(promise);
   await run(put(admin, 'first'));
 
@@ -84,7 +85,9 @@ async function founded(seed: string) {
     await run(admin.memberPromote(memberId));
   };
   const remove = async (member: SimMember) => {
-    await run(admin.memberRemove(member.memberId));
+    // A leader hands over first, and its successor may not be ready yet.
+    const { signal } = new AbortController();
+    await run(retryUntilAborted(process.clock, signal, () => admin.memberRemove(member.memberId)));
     sim.kill(member);
     await sim.simulator.runFor(3_000);
   };
