@@ -75,6 +75,20 @@ export const BACKUP_SETTINGS = {
   },
 } as const satisfies Settings;
 
+/** What ends the flags of encryption and audit, which the data directory remembers. */
+export const FILE_OFF_SETTINGS = {
+  encryption: {
+    kind: 'switch',
+    help: 'forget the --encryption-provider-config of earlier starts',
+    default: true,
+  },
+  auditLog: {
+    kind: 'switch',
+    help: 'turn the audit log off, and forget the --audit-* flags of earlier starts',
+    default: true,
+  },
+} as const satisfies Settings;
+
 /** The log of every server process. */
 export const LOG_SETTINGS = {
   logLevel: {

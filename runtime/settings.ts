@@ -202,7 +202,13 @@ export function runsImages(options: GivenOptions<typeof IMAGE_SETTINGS>): boolea
   return (images ?? imageArchives ?? imageDir ?? unknownImages) !== undefined || pull === true;
 }
 
-/** Encryption at rest and the audit log. */
+/** The size in megabytes at which an audit log is rotated. */
+export const DEFAULT_AUDIT_LOG_MAXSIZE = 100;
+
+/**
+ * Encryption at rest and the audit log. `up` and `serve` remember these flags, so none has a
+ * `default`, which could not be told from a given value.
+ */
 export const FILE_SETTINGS = {
   encryptionProviderConfig: {
     kind: 'file',
@@ -216,16 +222,14 @@ export const FILE_SETTINGS = {
   auditLogMaxsize: {
     kind: 'integer',
     placeholder: '<megabytes>',
-    help: 'rotate the audit log at this size',
+    help: `rotate the audit log at this size (default: ${DEFAULT_AUDIT_LOG_MAXSIZE})`,
     min: 1,
     max: 1_000_000,
-    default: 100,
   },
   auditLogMaxbackup: {
     kind: 'integer',
-    help: 'rotated audit logs to keep; 0 keeps all',
+    help: 'rotated audit logs to keep; 0 keeps all (default: 0)',
     max: 1_000_000,
-    default: 0,
   },
 } as const satisfies Settings;
 

@@ -18,6 +18,7 @@ import { basename, dirname, extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ApiFileOptions } from '../options';
 import type { ServiceContext } from '../service';
+import { DEFAULT_AUDIT_LOG_MAXSIZE } from '../settings';
 
 const FOLDER = { recursive: true, mode: 0o700 } as const;
 const FILE_MODE = 0o600;
@@ -57,8 +58,8 @@ export class AuditFile {
   ) {
     this.#path = path;
     this.#file = file;
-    this.#bytesMax = options.auditLogMaxsize * 1024 * 1024;
-    this.#backupsMax = options.auditLogMaxbackup;
+    this.#bytesMax = (options.auditLogMaxsize ?? DEFAULT_AUDIT_LOG_MAXSIZE) * 1024 * 1024;
+    this.#backupsMax = options.auditLogMaxbackup ?? 0;
     this.#context = context;
   }
 

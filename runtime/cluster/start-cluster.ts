@@ -10,6 +10,7 @@ import { builtPath } from '../../base/node/package-info';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { auditWarning } from '../apiserver/audit-options';
+import { planApiFiles, type ApiFilePlan } from './api-file-plan';
 import { planBackups, type BackupPlan } from './backups/backup-plan';
 import type { RunningBackups } from './backups/start-backups';
 import { startPlannedBackups } from './backups/start-planned';
@@ -87,15 +88,16 @@ export async function prepareCluster(
   const warn = (message: string): void => host.log?.(`warning: ${message}`);
   checkProcessOptions(options, warn);
   const backupPlan = planBackups(options.dataDir, options);
-  const warning = auditWarning(options);
+  const filePlan = planApiFiles(options.dataDir, options);
+  const warning = auditWarning(filePlan.options);
   if (warning !== undefined) warn(warning);
   const paths = dataPaths(options.dataDir);
   makeDataDirectory(paths);
   const lock = await takeDirectory(paths);
   try {
-    const inForce = { ...options, backupDir: backupPlan.schedule?.directory };
+    const inForce = { ...options, ...filePlan.options, backupDir: backupPlan.schedule?.directory };
     const context = { options: inForce, paths, directoryId: lock.held.id, nodeArgs, profile };
-    const cluster = new SupervisedCluster({ ...context, backupPlan }, lock, host);
+    const cluster = new SupervisedCluster({ ...context, backupPlan, filePlan }, lock, host);
     await cluster.prepare();
     // The owner's own `close` reports a failure.
     cluster.lost.catch(() => cluster.close()).catch(() => undefined);
@@ -106,7 +108,10 @@ export async function prepareCluster(
   }
 }
 
-type PlannedContext = ClusterContext & { readonly backupPlan: BackupPlan };
+type PlannedContext = ClusterContext & {
+  readonly backupPlan: BackupPlan;
+  readonly filePlan: ApiFilePlan;
+};
 
 class SupervisedCluster implements Cluster {
   readonly lost: Promise<never>;
@@ -184,6 +189,7 @@ class SupervisedCluster implements Cluster {
       await this.#ensureCertificates();
       ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
       this.#context.backupPlan.remember(log);
+      this.#context.filePlan.remember(log);
     } catch (error) {
       await Promise.all(this.#locks.map((lock) => lock.release()));
       throw error;
@@ -379,6 +385,7 @@ class SupervisedCluster implements Cluster {
       dataDir: this.#paths.root,
       processes: this.#supervisor.processes,
       ...(this.#etcd === undefined && { backups: this.#context.backupPlan.summary }),
+      apiFiles: this.#context.filePlan.summary,
       api:
         address === undefined ? undefined : { url: apiUrl(address), kubeconfig: this.#kubeconfig },
     };

@@ -9,6 +9,7 @@
 import { realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isRecord } from '../../base/arguments/check-fields';
+import { isTypoOf } from '../../base/arguments/typos';
 import { hexDigest } from '../../base/digest';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
@@ -46,6 +47,24 @@ export function readStoredSettings(dataDir: string): StoredSettings {
   return { flags, copyId: hexDigest('sha256', `${inode} ${path}`).slice(0, 16) };
 }
 
+/**
+ * The value of a flag, if it is stored. A user may have edited the file, so this throws for a
+ * misspelled name, and for a value that `parse` returns undefined for.
+ */
+export function readFlag<T>(
+  dataDir: string,
+  flags: StoredFlags,
+  name: string,
+  parse: (value: unknown) => T | undefined,
+): T | undefined {
+  const typo = Object.keys(flags).find((each) => each !== name && isTypoOf(each, name));
+  if (typo !== undefined) throw invalidSettings(dataDir, `"${typo}" should be "${name}"`);
+  if (flags[name] === undefined) return undefined;
+  const parsed = parse(flags[name]);
+  if (parsed === undefined) throw invalidSettings(dataDir, `bad value of "${name}"`);
+  return parsed;
+}
+
 /** Sets flags, and removes those that are undefined. Writes nothing if that changes none. */
 export function storeFlags(dataDir: string, changes: StoredFlags): void {
   const before = readSettingsFile(dataDir);
@@ -56,7 +75,7 @@ export function storeFlags(dataDir: string, changes: StoredFlags): void {
 }
 
 /** The error for a file that cannot be used. Ignoring it would drop its settings without a word. */
-export function invalidSettings(dataDir: string, reason: string): CommandError {
+function invalidSettings(dataDir: string, reason: string): CommandError {
   return new CommandError(
     `${join(dataDir, SETTINGS_FILE)} is invalid (${reason}). Correct it, or delete it and pass ` +
       'its flags again.',

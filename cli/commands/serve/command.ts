@@ -1,7 +1,11 @@
 /** Flags and help of `keelson serve`. */
 import type { Command } from 'commander';
 import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
-import { BACKUP_SETTINGS, LOG_SETTINGS } from '../../../runtime/cluster-settings';
+import {
+  BACKUP_SETTINGS,
+  FILE_OFF_SETTINGS,
+  LOG_SETTINGS,
+} from '../../../runtime/cluster-settings';
 import {
   REPLICA_NETWORK_SETTINGS,
   DATA_SETTINGS,
@@ -44,7 +48,7 @@ export function registerServe(program: Command): void {
     Replica: flagsOf(REPLICA_NETWORK_SETTINGS),
     Backups: flagsOf(BACKUP_SETTINGS),
     'Quota, history and format': flagsOf(DATA_SETTINGS),
-    ...apiOptionGroups(),
+    ...apiOptionGroups(FILE_OFF_SETTINGS),
     Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
   });
 }

@@ -2,6 +2,7 @@
 import { Option, type Command } from 'commander';
 import {
   BACKUP_SETTINGS,
+  FILE_OFF_SETTINGS,
   LOG_SETTINGS,
   SERVING_SETTINGS,
   UP_SETTINGS,
@@ -45,7 +46,7 @@ export function registerUp(program: Command): void {
     'In memory': memoryOptions(),
     Backups: flagsOf(BACKUP_SETTINGS),
     'Quota, history and format': flagsOf(DATA_SETTINGS),
-    ...apiOptionGroups(),
+    ...apiOptionGroups(FILE_OFF_SETTINGS),
     'External etcd': flagsOf(STORAGE_SETTINGS),
     Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
   });
@@ -57,6 +58,7 @@ function memoryOptions(): readonly Option[] {
     ...DATA_SETTINGS,
     ...SLOW_SETTINGS,
     ...BACKUP_SETTINGS,
+    ...FILE_OFF_SETTINGS,
   });
   return [
     new Option(

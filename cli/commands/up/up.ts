@@ -125,6 +125,7 @@ function* banner(
   }
   if (flags.etcdServers !== undefined) yield `  storage: etcd at ${flags.etcdServers.join(' ')}`;
   if (info.backups !== undefined) yield info.backups;
+  yield* info.apiFiles;
   if (info.api === undefined) {
     yield `Ready in ${seconds} s, without an API server. ${stop} to stop.`;
     return;

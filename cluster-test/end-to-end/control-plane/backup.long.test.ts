@@ -96,7 +96,10 @@ t.test('an encrypted backup has the same objects in keelson', options, async (t)
   await restored('create secret generic new --from-literal=a=c');
   await restored('create configmap new --from-literal=a=c');
   await cluster.stop();
-  await t.rejects(cluster.up(), /Check that --encryption-provider-config has the key/);
+  await t.rejects(
+    cluster.up(['--no-encryption']),
+    /Check that --encryption-provider-config has the key/,
+  );
   await cluster.up(['--apiservers=0']);
   const { kubectl } = await startKubeApiserver(t, [...storageFlags(cluster), ...flags]);
   const values = await inShop(kubectl)('get secret/new configmap/new -o jsonpath={..data.a}');

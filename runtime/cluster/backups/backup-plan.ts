@@ -1,10 +1,9 @@
 /** The scheduled backups of one start: its flags, over those that the data directory remembers. */
 import { resolve } from 'node:path';
-import { isTypoOf } from '../../../base/arguments/typos';
 import { parseDurationMs } from '../../../base/encoding/go-duration';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { BACKUP_SETTINGS } from '../../cluster-settings';
-import { invalidSettings, readStoredSettings, storeFlags } from '../../data-dir/settings-file';
+import { readFlag, readStoredSettings, storeFlags } from '../../data-dir/settings-file';
 import type { StoredFlags } from '../../data-dir/settings-file';
 import { backupScheduleOf, chooseBackups } from './options';
 import type { BackupChoice, BackupOptions, BackupSchedule } from './options';
@@ -72,17 +71,9 @@ function flagsOf({ backupDir, backupInterval, backupKeep }: BackupChoice): Store
   };
 }
 
-/** A user may have edited the file. */
 function choiceIn(flags: StoredFlags, dataDir: string): BackupChoice {
-  const read = <T>(name: string, parse: (value: unknown) => T | undefined): T | undefined => {
-    // Ignoring it would end the backups, or delete some.
-    const typo = Object.keys(flags).find((each) => each !== name && isTypoOf(each, name));
-    if (typo !== undefined) throw invalidSettings(dataDir, `"${typo}" should be "${name}"`);
-    if (flags[name] === undefined) return undefined;
-    const parsed = parse(flags[name]);
-    if (parsed === undefined) throw invalidSettings(dataDir, `bad value of "${name}"`);
-    return parsed;
-  };
+  const read = <T>(name: string, parse: (value: unknown) => T | undefined): T | undefined =>
+    readFlag(dataDir, flags, name, parse);
   return {
     backupDir: read('backup-dir', (value) =>
       typeof value === 'string' && value !== '' ? resolve(dataDir, value) : undefined,

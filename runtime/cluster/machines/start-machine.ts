@@ -9,6 +9,7 @@ import { formatAddress, type HeldDirectory, type HostPort } from '../../../base/
 import { delay } from '../../../base/ports/clock';
 import { storeError } from '../../../store';
 import { createKvClient } from '../../../store/wire';
+import { planApiFiles } from '../api-file-plan';
 import { planBackups } from '../backups/backup-plan';
 import { startPlannedBackups } from '../backups/start-planned';
 import { reachable } from '../options';
@@ -57,9 +58,10 @@ async function assemble(
   defer(() => held.confirm());
   const member = checkBundle(paths, context.clock.wallMs());
   const plan = planBackups(paths.root, given.options);
-  plan.remember((line) => context.logger.warn(line));
-  context.logger.info(plan.summary);
-  const options = { ...given.options, backupDir: plan.schedule?.directory };
+  const files = planApiFiles(paths.root, given.options);
+  for (const each of [plan, files]) each.remember((line) => context.logger.warn(line));
+  for (const line of [plan.summary, ...files.summary]) context.logger.info(line);
+  const options = { ...given.options, ...files.options, backupDir: plan.schedule?.directory };
   const machine = { ...given, options, directoryId: held.id };
   const { supervisor, ended } = supervise(held, context, defer);
   const start = async (spec: ChildSpec): Promise<string> => {
