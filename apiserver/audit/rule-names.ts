@@ -10,7 +10,7 @@ import { groupResourceName } from '../machinery/object';
 import { isNearMiss, type Builtin } from '../storage';
 
 const VERBS = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete', 'deletecollection'];
-/** These are verbs only of non-resource URLs. For a resource, each has another name. */
+/** The verbs that only non-resource URLs have, each with its name for a resource. */
 const METHODS = new Map([
   ['post', 'create'],
   ['put', 'update'],

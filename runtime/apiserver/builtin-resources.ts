@@ -8,7 +8,7 @@ interface ResourceTable {
   readonly others?: Readonly<Record<string, ResourceTable>>;
 }
 
-/** Those of all Kubernetes versions: the cluster's own is not known yet, and may move up. */
+/** The resources of all Kubernetes versions: the cluster's is not known yet, and may move up. */
 export function readBuiltinResources(): readonly BuiltinResource[] {
   const table = JSON.parse(readApiFile('resources.json')) as ResourceTable;
   return [table, ...Object.values(table.others ?? {})]

@@ -119,6 +119,7 @@ t.test('a near miss of a built-in name in an audit rule is an error', (t) => {
     [of('', '"secrets, configmaps"'), 'secrets'],
     [of('', 'serviceaccount/token'), 'serviceaccounts'],
     [of('*', 'Secret'), 'secrets'],
+    [of('*', 'deployment'), 'deployments'],
     [of('networking.k8s.io', 'ingress'), 'ingresses'],
     [of('v1', 'secrets'), ''],
     [of('core', ''), ''],

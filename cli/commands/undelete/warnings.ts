@@ -20,7 +20,7 @@ const UNCHECKED_SERVICES =
   'Some Services cannot be read, so another may have the cluster IP or a node port of a restored ' +
   'one. Check `kubectl get services -A` for duplicates.';
 
-/** They may have control characters. */
+/** The warnings of a plan, which may have control characters. */
 export function warningsOf({ proposal, plan, outcome }: Planned): string[] {
   const doubts = proposal.search?.doubts ?? [];
   const warnings = [...new Set([...proposal.warnings, ...doubts, ...proposal.gaps])];
