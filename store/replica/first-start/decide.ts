@@ -227,8 +227,8 @@ function lostAll(own: EmptyMember, { reports, emptied, backups }: View): string 
     return `${loss} only a backup can help: see keelson snapshot restore. ${anew}`;
   }
   const restore =
-    `${loss} restore all members from one and the same file. If they name different ones, compare ` +
-    'those with keelson snapshot inspect. ' +
+    `${loss} restore all members from one and the same file, with the same --restored-at. ` +
+    'If they name different files, compare those with keelson snapshot inspect. ' +
     `Add the flags that docs/store/self-healing.md names to keelson snapshot restore ${backup}`;
   if (!own.mayFound) return `${restore}. ${anew}, with another --backup-dir`;
   return (
