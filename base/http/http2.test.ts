@@ -78,15 +78,23 @@ t.test('a masked authority keeps the HPACK tables in step across evictions', asy
   }
 });
 
-t.test('every header byte survives Huffman coding', async (t) => {
+t.test('every byte of a UTF-8 header survives Huffman coding', async (t) => {
   const session = openSession(t, await startEcho(t));
-  const sent: Record<string, string> = { ':path': '/' };
+  const expected: Record<string, string> = { ':path': '/' };
+  const sent = { ...expected };
   // Padded with short codes, so that Huffman coding saves bytes and is used.
-  for (let letter = 0x21; letter <= 0xff; letter++) {
-    if (letter !== 0x7f) sent[`x-${letter}`] = `${'e'.repeat(20)}${String.fromCharCode(letter)}e`;
+  const codes = Array.from({ length: 0xff - 0x20 }, (_, i) => 0x21 + i);
+  // With these, every byte occurs that UTF-8 has: 0xc4 to 0xdf, 0xe0 to 0xef, and 0xf0 to 0xf4.
+  for (let code = 0x100; code < 0x800; code += 0x40) codes.push(code);
+  for (let code = 0; code < 0x10000; code += 0x1000) codes.push(Math.max(code, 0x800));
+  codes.push(0x10000, 0x40000, 0x80000, 0xc0000, 0x100000);
+  for (const code of codes.filter((each) => each !== 0x7f)) {
+    const text = `${'e'.repeat(20)}${String.fromCodePoint(code)}e`;
+    expected[`x-${code}`] = text;
+    sent[`x-${code}`] = Buffer.from(text).toString('latin1');
   }
   const stream = session.request(sent);
-  t.match(JSON.parse(Buffer.concat(await stream.toArray()).toString()), sent);
+  t.match(JSON.parse(Buffer.concat(await stream.toArray()).toString()), expected);
 });
 
 t.test('a field that Node.js joins, drops or misreads is taken from the raw headers', (t) => {

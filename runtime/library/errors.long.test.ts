@@ -114,6 +114,7 @@ t.test('without a quorum', async (t) => {
   }
 
   const [node, ...peers] = await raftMembers('quorum', 'a', 'b', 'c');
+  await pollUntil(() => node!.status().leader !== undefined);
   for (const peer of peers) await peer.stop();
   await pollUntil(() => node!.status().leader === undefined);
   await expectAll(t, ['raft', node!, RAFT_CALLS], 'No quorum is reachable', true);

@@ -101,7 +101,11 @@ t.test('three members with separate ports and CAs, and ordinary certificates', a
   t.ok(await clients[0]?.put('a', '1'), 'the client has learned the other https URLs');
   await Promise.all(started.map((member) => member.close()));
   const alone = await start(members[0] as never);
-  const list = (await listAt(hostOf(alone.clientUrls?.[0]))) as unknown[];
+  // Without a majority, only the native protocol responds.
+  await using client = connectStore({ endpoints: [hostOf(alone.clientUrls?.[1])], ca: server.ca });
+  const list = (await client.memberList()).members
+    .toSorted((a, b) => a.name.localeCompare(b.name))
+    .map(({ address, clientUrls = [] }) => [`https://${address}`, ...clientUrls.toSorted()]);
   t.same(list.slice(1), expected.slice(1), 'the URLs of stopped members survive a restart');
 });
 

@@ -54,7 +54,7 @@ t.test("a member accepts the chart's settings, with the user's own Secrets", asy
     selfHeal: true,
     rootPassword: 'secret',
     quotaBytes: 2 ** 33,
-    backups: { directory: '/backups', keep: 4 },
+    backups: { backupDir: '/backups', backupKeep: 4 },
     ports: {
       client: { tls: { clientCertAuth: true } },
       peer: { tls: { clientCertAuth: true, allowedCommonNames: ['store-keelson-peer'] } },

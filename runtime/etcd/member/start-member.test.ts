@@ -28,6 +28,7 @@ import { ensureClusterFile } from '../../cluster/preparation';
 import { dataPaths } from '../../data-dir/data-directory';
 import { requireMemberFile, writeMemberFile } from '../../data-dir/member-file';
 import { etcdCaller, newAuthority, planMembers } from '../../replica/test-support/real-members';
+import { connectStore } from '../../store-entry';
 import type { Bootstrap } from './establish-identity';
 import { etcdIdentityOf } from './identity';
 import { etcdDigestOf } from './other-data';
@@ -161,7 +162,12 @@ t.test('an added member ends as a voter, unless a learner was asked for', async 
 
   for (const { member } of [second, first]) await member.close();
   const alone = await start(t, urls, 0, { name: 'm1' });
-  t.match(await alone.names(false), ['m0', /^member-/, 'x'], 'names are stored, and stay unique');
+  // Without a majority, only the native protocol responds.
+  const endpoints = [alone.member.clientUrls![0]!.replace('http://', '')];
+  await using client = connectStore({ endpoints, insecurePlaintext: true });
+  const { members } = await client.memberList();
+  const names = members.map(({ name }) => name).sort();
+  t.match(names, ['m0', /^member-/, 'x'], 'names are stored, and stay unique');
 });
 
 t.test('max-learners does not count members that are added as voters', async (t) => {
