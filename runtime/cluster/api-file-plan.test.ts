@@ -35,21 +35,22 @@ function open(t: Test) {
   return { dataDir, encryption, audit, all: { ...encryption, ...audit }, start };
 }
 
-t.test('an omitted flag changes nothing, and a given one only itself', async (t) => {
+t.test('an omitted flag changes nothing, and a given one only itself', (t) => {
   const { dataDir, all, start } = open(t);
   t.strictSame(start().summary, ['Encryption at rest is off.', 'The audit log is off.']);
   t.strictSame(readdirSync(dataDir), []);
   start({ ...all, encryptionProviderConfig: relative('.', all.encryptionProviderConfig) });
-  planBackups(dataDir, { backupDir: 'backups' }).remember(t.fail);
+  planBackups(dataDir, { backupDir: 'backups' }).remember((line) => t.fail(line));
   start({ apiservers: 0 });
   t.strictSame(start().options, all);
   t.match(start().summary, [/keys. --no-encryption/, /audit.log, rotated at 500 MB, keeping 3/]);
   start({ auditLogPath: '-', auditLogMaxbackup: 0 });
   t.strictSame(start().options, { ...all, auditLogPath: '-', auditLogMaxbackup: 0 });
   t.ok(planBackups(dataDir, {}).schedule);
+  t.end();
 });
 
-t.test('each is turned off by its own flag, also for later starts', async (t) => {
+t.test('each is turned off by its own flag, also for later starts', (t) => {
   const { all, audit, encryption, start } = open(t);
   start(all);
   start({ encryption: false });
@@ -58,9 +59,10 @@ t.test('each is turned off by its own flag, also for later starts', async (t) =>
   t.strictSame(start().options, encryption);
   t.throws(() => start({ ...all, encryption: false }), /--no-encryption cannot be combined/);
   t.throws(() => start({ ...all, auditLog: false }), /--no-audit-log cannot be combined/);
+  t.end();
 });
 
-t.test('a remembered file that is gone stops the start of an API server', async (t) => {
+t.test('a remembered file that is gone stops the start of an API server', (t) => {
   const { all, start } = open(t);
   start(all);
   rmSync(all.encryptionProviderConfig);
@@ -69,9 +71,10 @@ t.test('a remembered file that is gone stops the start of an API server', async 
   t.throws(() => start({ encryption: false }), /ENOENT.*earlier start.*--no-audit-log/);
   t.strictSame(start({ apiservers: 0 }).options, all);
   t.strictSame(start({ encryption: false, auditLog: false }).options, {});
+  t.end();
 });
 
-t.test('a mistake in the settings stops the start', async (t) => {
+t.test('a mistake in the settings stops the start', (t) => {
   const { dataDir, start } = open(t);
   for (const flags of [
     { 'encryption-provider-confg': '/keys' },
@@ -82,15 +85,17 @@ t.test('a mistake in the settings stops the start', async (t) => {
     writeFileSync(join(dataDir, SETTINGS_FILE), JSON.stringify({ flags }));
     t.throws(() => start(), /keelson-settings.json is invalid/);
   }
+  t.end();
 });
 
-t.test('flags that cannot be stored are a warning', async (t) => {
+t.test('flags that cannot be stored are a warning', (t) => {
   const { dataDir, all } = open(t);
   const plan = planApiFiles(dataDir, { ...all, apiservers: 1 });
   mkdirSync(join(dataDir, SETTINGS_FILE));
   const lines: string[] = [];
   plan.remember((line) => lines.push(line));
   t.match(lines, [/pass them again/]);
+  t.end();
 });
 
 t.test('a cluster gives its API server the flags of an earlier start', async (t) => {

@@ -10,8 +10,6 @@ import { builtPath } from '../../base/node/package-info';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { auditWarning } from '../apiserver/audit-options';
-import { planApiFiles, type ApiFilePlan } from './api-file-plan';
-import { planBackups, type BackupPlan } from './backups/backup-plan';
 import type { RunningBackups } from './backups/start-backups';
 import { startPlannedBackups } from './backups/start-planned';
 import {
@@ -55,6 +53,7 @@ import {
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
 import { reserveApiPorts, reserveReplicaPorts } from './replica-ports';
 import { lockIdentity, publishAddresses } from './separate-copy';
+import { planStart, type StartPlan } from './start-plan';
 import { etcdAccess, UpFileWriter } from './up-file';
 import { UpMembers } from './up-members';
 
@@ -87,17 +86,15 @@ export async function prepareCluster(
   const { nodeArgs = [builtPath('bin/keelson.ts')], profile } = host;
   const warn = (message: string): void => host.log?.(`warning: ${message}`);
   checkProcessOptions(options, warn);
-  const backupPlan = planBackups(options.dataDir, options);
-  const filePlan = planApiFiles(options.dataDir, options);
-  const warning = auditWarning(filePlan.options);
+  const plan = planStart(options);
+  const warning = auditWarning(plan.options);
   if (warning !== undefined) warn(warning);
   const paths = dataPaths(options.dataDir);
   makeDataDirectory(paths);
   const lock = await takeDirectory(paths);
   try {
-    const inForce = { ...options, ...filePlan.options, backupDir: backupPlan.schedule?.directory };
-    const context = { options: inForce, paths, directoryId: lock.held.id, nodeArgs, profile };
-    const cluster = new SupervisedCluster({ ...context, backupPlan, filePlan }, lock, host);
+    const context = { options: plan.options, paths, directoryId: lock.held.id, nodeArgs, profile };
+    const cluster = new SupervisedCluster({ ...context, plan }, lock, host);
     await cluster.prepare();
     // The owner's own `close` reports a failure.
     cluster.lost.catch(() => cluster.close()).catch(() => undefined);
@@ -108,10 +105,7 @@ export async function prepareCluster(
   }
 }
 
-type PlannedContext = ClusterContext & {
-  readonly backupPlan: BackupPlan;
-  readonly filePlan: ApiFilePlan;
-};
+type PlannedContext = ClusterContext & { readonly plan: StartPlan };
 
 class SupervisedCluster implements Cluster {
   readonly lost: Promise<never>;
@@ -188,8 +182,7 @@ class SupervisedCluster implements Cluster {
       this.#members = this.#followMembers(requireClusterFile(paths));
       await this.#ensureCertificates();
       ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
-      this.#context.backupPlan.remember(log);
-      this.#context.filePlan.remember(log);
+      this.#context.plan.remember(log);
     } catch (error) {
       await Promise.all(this.#locks.map((lock) => lock.release()));
       throw error;
@@ -217,7 +210,7 @@ class SupervisedCluster implements Cluster {
     this.#members?.watch();
     this.#watchCertificates(renewKubeconfig);
     this.#backups = startPlannedBackups({
-      plan: this.#context.backupPlan,
+      plan: this.#context.plan.backups,
       paths: this.#paths,
       clock: this.#clock,
       log: (_level, line) => this.#log(line),
@@ -384,8 +377,8 @@ class SupervisedCluster implements Cluster {
       clusterId: this.#cluster.clusterId,
       dataDir: this.#paths.root,
       processes: this.#supervisor.processes,
-      ...(this.#etcd === undefined && { backups: this.#context.backupPlan.summary }),
-      apiFiles: this.#context.filePlan.summary,
+      ...(this.#etcd === undefined && { backups: this.#context.plan.backups.summary }),
+      apiFiles: this.#context.plan.apiFiles.summary,
       api:
         address === undefined ? undefined : { url: apiUrl(address), kubeconfig: this.#kubeconfig },
     };

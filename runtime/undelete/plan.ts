@@ -129,24 +129,26 @@ export async function makePlan(
     }
   }
   if (owners.size > 0) await placeOwners(writes, owners, options);
+  const found = await inspectWrites(writes(), owners, options);
+  const hasOwners = owners.size > 0;
+  return { ...found, count, hasOwners, crdVersions, encryptionKeys, services, writes };
+}
+
+/** Finds the stages and the absent parents of the final writes, and reports the last remarks. */
+async function inspectWrites(
+  writes: AsyncIterable<Write>,
+  owners: Owners,
+  { kv, scope, report }: PlanOptions,
+): Promise<Pick<Plan, 'stages' | 'absentParents'>> {
   const stages = new Set<number>();
   const parents = new Parents(scope);
-  for await (const write of writes()) {
+  for await (const write of writes) {
     parents.add(write);
     stages.add(stageOf(placeOf(scope, write), owners));
     if (metadataOf(scope, write)?.isEncrypted === true) report('encrypted', write.key);
     if (isService(scope, write.key)) report('service', write.key);
   }
-  return {
-    count,
-    hasOwners: owners.size > 0,
-    crdVersions,
-    encryptionKeys,
-    absentParents: await parents.absent(options.kv),
-    services,
-    stages: [...stages].sort((a, b) => a - b),
-    writes,
-  };
+  return { stages: [...stages].sort((a, b) => a - b), absentParents: await parents.absent(kv) };
 }
 
 async function* writesIn(sorter: EntrySorter): AsyncGenerator<Write> {

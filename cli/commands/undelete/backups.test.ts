@@ -241,7 +241,8 @@ t.test("a key's name in another cluster's backup proves nothing", async (t) => {
   const key = '/registry/secrets/shop/login';
   await s.put('/registry/secrets/shop/other', 'k8s:enc:aescbc:v1:key1:a');
   await s.put(key, 'k8s:enc:aescbc:v1:key1:b');
-  const [foreign, own] = [await s.save('foreign', '2'), await s.save('own')];
+  const foreign = await s.save('foreign', '2');
+  const own = await s.save('own');
   await s.remove(key).then(s.compact);
   const flags = { prefix: '/registry/', yes: true };
   t.same((await s.run({ ...flags, backup: foreign })).plan.keyUnknown?.keys, [key]);

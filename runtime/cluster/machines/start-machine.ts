@@ -9,11 +9,10 @@ import { formatAddress, type HeldDirectory, type HostPort } from '../../../base/
 import { delay } from '../../../base/ports/clock';
 import { storeError } from '../../../store';
 import { createKvClient } from '../../../store/wire';
-import { planApiFiles } from '../api-file-plan';
-import { planBackups } from '../backups/backup-plan';
 import { startPlannedBackups } from '../backups/start-planned';
 import { reachable } from '../options';
 import { checkProcessOptions, takeDirectory } from '../preparation';
+import { planStart } from '../start-plan';
 import { updateClusterFile, type DataPaths } from '../../data-dir/data-directory';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../../service';
 import { openStoreAccess } from '../../client/store-access';
@@ -57,12 +56,10 @@ async function assemble(
   const { held } = lock;
   defer(() => held.confirm());
   const member = checkBundle(paths, context.clock.wallMs());
-  const plan = planBackups(paths.root, given.options);
-  const files = planApiFiles(paths.root, given.options);
-  for (const each of [plan, files]) each.remember((line) => context.logger.warn(line));
-  for (const line of [plan.summary, ...files.summary]) context.logger.info(line);
-  const options = { ...given.options, ...files.options, backupDir: plan.schedule?.directory };
-  const machine = { ...given, options, directoryId: held.id };
+  const plan = planStart(given.options);
+  plan.remember((line) => context.logger.warn(line));
+  for (const line of [plan.backups.summary, ...plan.apiFiles.summary]) context.logger.info(line);
+  const machine = { ...given, options: plan.options, directoryId: held.id };
   const { supervisor, ended } = supervise(held, context, defer);
   const start = async (spec: ChildSpec): Promise<string> => {
     const { failure } = await Promise.race([ended, supervisor.start(spec, [])]);
@@ -83,7 +80,7 @@ async function assemble(
   const addresses = await Promise.all([startMember(), ...apiServers.map(start)]);
   const replica = reachable(addresses[0]);
   const backups = startPlannedBackups({
-    plan,
+    plan: plan.backups,
     paths,
     clock: context.clock,
     ...(replica && { preferredEndpoint: formatAddress(replica) }),
