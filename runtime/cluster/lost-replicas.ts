@@ -1,5 +1,5 @@
-/** Stops a `keelson up` that has lost most of its replicas, and names what remains (S68). */
-import { existsSync } from 'node:fs';
+/** Stops a `keelson up` that has lost what it needs to serve, and names what remains (S68). */
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { quoteForShell } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
@@ -18,8 +18,9 @@ export async function rejectLostMajority(
   const lost = started.filter((name) => lacksData(paths.member(name)));
   if (2 * lost.length <= members.length) return;
   // The data may be one level down.
-  for (const directory of lost.map((name) => paths.member(name)).filter(existsSync))
-    checkMemberDirectory(directory, 'rejected');
+  for (const name of await readdir(paths.root)) {
+    if (lost.includes(name)) checkMemberDirectory(paths.member(name), 'rejected');
+  }
   const kept = started.filter((name) => !lost.includes(name)).map((name) => paths.member(name));
   const backup = await findBackup(backupDir, clusterId);
   const steps = [
@@ -40,6 +41,18 @@ export async function rejectLostMajority(
         ? steps
         : ['If the data is lost, only a backup can help: see keelson snapshot restore.']),
     ].join(' '),
+  );
+}
+
+/** Call this before a cluster is created, whose new ID would not fit the replicas. */
+export async function rejectOrphanedReplicas(paths: DataPaths): Promise<void> {
+  const names = (await readdir(paths.root)).filter((name) => /^replica-\d+$/.test(name)).sort();
+  const directory = names.map((name) => paths.member(name)).find((each) => !lacksData(each));
+  if (directory === undefined) return;
+  throw new CommandError(
+    `${paths.cluster} is missing, but ${directory} has data. Put that file back. If it is lost, ` +
+      `run keelson snapshot restore ${quoteForShell(directory)} --data-dir with a new directory. ` +
+      'keelson verify shows if another replica has later writes.',
   );
 }
 

@@ -1,6 +1,7 @@
 /** What `keelson up` says of the directory that it is given. */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import t from 'tap';
+import { buildDirectory } from '../data-dir/build-directory';
 import { dataPaths, makeDataDirectory, writeClusterFile } from '../data-dir/data-directory';
 import type { ClusterOptions } from './options';
 import { rejectRejectedMajority } from './lost-replicas';
@@ -71,4 +72,19 @@ t.test('a start leaves the target of an interrupted restore empty', (t) => {
   t.throws(() => makeDataDirectory(dataPaths(`${root}/data`)), /run the restore again/);
   t.same(readdirSync(root), ['data.restoring']);
   t.end();
+});
+
+t.test('no new cluster is created over replicas whose cluster.json is lost', async (t) => {
+  const paths = dataPaths(t.testdir({ 'replica-1': {}, 'replica-2': { wal: { segment: '' } } }));
+  const ensuring = ensureClusterFile({} as ClusterOptions, paths);
+  await t.rejects(ensuring, /cluster.json is missing.* snapshot restore \S+replica-2 /);
+  t.notOk(existsSync(paths.cluster));
+});
+
+t.test('the log of a refused start does not keep a restore out', async (t) => {
+  const root = t.testdir({ refused: { logs: { 'up.log': '' } }, used: { logs: { other: '' } } });
+  const build = (name: string) =>
+    buildDirectory(`${root}/${name}`, 'restore', () => Promise.resolve());
+  await t.resolves(build('refused'));
+  await t.rejects(build('used'), /is not empty/);
 });

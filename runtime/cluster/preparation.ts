@@ -30,7 +30,7 @@ import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from './supervisor/supervisor';
 import { usesExternalAuth } from '../external-auth-settings';
 import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../settings';
-import { rejectLostMajority } from './lost-replicas';
+import { rejectLostMajority, rejectOrphanedReplicas } from './lost-replicas';
 import { readUpFile } from './up-file';
 import { historyOf } from '../replica/history';
 import { LOOPBACK, type ClusterOptions } from './options';
@@ -112,6 +112,7 @@ export async function ensureClusterFile(
   const isInEtcd = options.storage === 'etcd';
   if (existing === undefined) {
     rejectUnfinishedRestore(paths.root);
+    await rejectOrphanedReplicas(paths);
     if (options.backupDir !== undefined && !isInEtcd) {
       const { rejectBackupsOfUp } =
         require('./backups/earlier-backups') as typeof import('./backups/earlier-backups');

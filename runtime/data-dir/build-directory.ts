@@ -64,6 +64,7 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
   const path = buildingPath(isInPlace ? join(target, 'keelson') : target, operation);
   if (isInPlace) await clearFirstStart(parent);
   const ignored = isInPlace ? ['lost+found', basename(path), ...movedUp(path)] : [];
+  if (isInPlace && hasOnlyStartLog(join(target, 'logs'))) ignored.push('logs');
   const others = existsSync(target)
     ? readdirSync(target).filter((it) => !ignored.includes(it))
     : [];
@@ -98,6 +99,12 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
   } finally {
     await release();
   }
+}
+
+/** A `keelson up` that was refused has left this folder. */
+function hasOnlyStartLog(logs: string): boolean {
+  const isFolder = lstatSync(logs, { throwIfNoEntry: false })?.isDirectory() === true;
+  return isFolder && readdirSync(logs).every((name) => name === 'up.log');
 }
 
 /** A member that waited for its peers has left files, but no data. */

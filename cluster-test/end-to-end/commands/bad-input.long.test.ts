@@ -289,7 +289,7 @@ t.test('foreign member directories and a damaged LevelDB are reported', async (t
       cluster.dataDir,
     ]);
     t.not(result.exitCode, 0);
-    t.match(result.stderr, /WAL of member .* is missing from .* could vote twice/);
+    t.match(result.stderr, /The data of replica-3 .* is missing.* could vote twice/);
     t.notMatch(result.stderr, noStackTrace);
     for (const name of ['wal', 'state']) {
       rmSync(join(own, name), { recursive: true, force: true });

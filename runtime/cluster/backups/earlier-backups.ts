@@ -11,7 +11,7 @@ import { EMPTY_REVISION } from './own-backups';
 type Settings = Pick<FirstStartOptions, 'clusterId' | 'name' | 'members'>;
 type Search = () => Promise<string | undefined>;
 
-/** A backup with data. `content` is undefined if it cannot be read. */
+/** A backup that shows an earlier cluster. `content` is undefined if it cannot be read. */
 interface Found {
   readonly path: string;
   readonly content: BackupContent | undefined;
@@ -21,8 +21,8 @@ interface Found {
 const OWNER_OF_UP = /^[0-9a-f]{16}(-[0-9a-f]{16})?$/;
 
 /**
- * Returns a search for the file to restore, or for a text that lists those to choose from. It can be
- * repeated, since the directory may be mounted late too. It rejects after an I/O error.
+ * Returns a search for the file to restore, or for a text that lists those to choose from. It can
+ * be repeated, since the directory may be mounted late too. It rejects after an I/O error.
  */
 export function earlierBackupFinder(directory: string, settings: Settings): Search {
   return finder(directory, (file) => ofCluster(file, settings));
@@ -67,7 +67,7 @@ function finder(
 /** The newest backup may be that of a start on an empty directory, or on an old copy. */
 function covering({ content: older }: Found): (newer: Found) => boolean {
   return ({ content: newer }) => {
-    if (older === undefined) return true;
+    if (older === undefined || older.revision <= EMPTY_REVISION) return true;
     if (newer?.clusterId !== older.clusterId || newer.revision < older.revision) return false;
     return compareFoundings(newer.logs, older.logs) !== 'other';
   };
@@ -95,8 +95,8 @@ async function rejectBrokenLink(directory: string): Promise<void> {
 
 async function ofUp({ path, owner, isPartial }: BackupFile): Promise<Found | undefined> {
   if (isPartial || !OWNER_OF_UP.test(owner)) return undefined;
-  const content = await readBackup(path);
-  return content === undefined || content.revision > EMPTY_REVISION ? { path, content } : undefined;
+  // An empty one counts too: it is the only one until the first interval ends.
+  return { path, content: await readBackup(path) };
 }
 
 /** The cluster has another ID than its settings give if it has grown, or was recovered. */

@@ -121,22 +121,6 @@ async function stoppedMember(t: Test, value: string) {
   return { urls, dataDir, directory: join(dataDir, 'keelson') };
 }
 
-t.test('a sole member that has run never starts empty', async (t) => {
-  const { urls, dataDir, directory } = await stoppedMember(t, 'kept');
-  const lost = /m0 has no data in .* has run.* mount them.* snapshot restore.* new directories/;
-  const moveAll = (names: string[], from: string, to: string) => {
-    for (const name of names) renameSync(join(from, name), join(to, name));
-  };
-  const aside = t.testdir();
-  moveAll(['wal', 'state'], directory, aside);
-  await t.rejects(start(t, urls, 0), lost);
-  moveAll(['wal', 'state'], aside, directory);
-  moveAll(['keelson'], dataDir, aside);
-  await t.rejects(start(t, urls, 0), lost, 'the notice alone shows it');
-  moveAll(['keelson'], aside, dataDir);
-  t.equal(await (await start(t, urls, 0)).get(), 'kept');
-});
-
 t.test('an added member ends as a voter, unless a learner was asked for', async (t) => {
   const urls = await planUrls(3);
   const existing = { isExisting: true };

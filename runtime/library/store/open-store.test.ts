@@ -188,7 +188,8 @@ t.test('the end of its thread reaches the program, which can open it again', asy
 
 t.test('a store that has run never opens empty, but a crashed first start does', async (t) => {
   const root = t.testdir({ aside: {} });
-  const [directory, aside] = [join(root, 'store'), join(root, 'aside')];
+  const directory = join(root, 'store');
+  const aside = join(root, 'aside');
   const first = await openStore({ directory });
   await first.put('key', 'kept');
   await first.close();

@@ -222,15 +222,15 @@ function lostAll(own: EmptyMember, { reports, emptied, backups }: View): string 
   const backup = backups.kind === 'found' ? backups.file : undefined;
   if (emptied.length < reports.length || (own.mayFound && backup === undefined)) return undefined;
   const loss = 'no member has data. If their volumes are missing, mount them. Otherwise';
-  const anew = 'To start empty on purpose, found a cluster in new directories';
+  const startOver = 'To start empty on purpose, found a cluster in new directories';
   if (backup === undefined) {
-    return `${loss} only a backup can help: see keelson snapshot restore. ${anew}`;
+    return `${loss} only a backup can help: see keelson snapshot restore. ${startOver}`;
   }
   const restore =
     `${loss} restore all members from one and the same file, with the same --restored-at. ` +
     'If they name different files, compare those with keelson snapshot inspect. ' +
     `Add the flags that docs/store/self-healing.md names to keelson snapshot restore ${backup}`;
-  if (!own.mayFound) return `${restore}. ${anew}, with another --backup-dir`;
+  if (!own.mayFound) return `${restore}. ${startOver}, with another --backup-dir`;
   return (
     `${restore}. To start empty on purpose, move the cluster's backups aside, or set another ` +
     '--backup-dir'
