@@ -21,7 +21,13 @@ import { WAITING_WEB, withMetricsPorts } from '../../replica/waiting-probes';
 import type { ServiceContext } from '../../service';
 import { identifyEmptyMember, type EmptyBootstrap } from './empty-start';
 import { etcdIdentityOf, etcdPaths } from './identity';
-import { adoptRestoredCluster, finishReplacement, forceNewCluster } from './new-cluster';
+import {
+  adoptRestoredCluster,
+  finishReplacement,
+  forceNewCluster,
+  listsSeveral,
+  restoredAlone,
+} from './new-cluster';
 import { checkRelativeDirectory, rejectNewerData, rejectOtherData } from './other-data';
 
 /** The settings that count only at a member's first start, besides its directory. */
@@ -130,6 +136,9 @@ async function resume(
   try {
     const stored = held.useSync(requireMemberFile);
     await rejectNewerData(bootstrap, stored);
+    const isForced = bootstrap.isForced === true || stored.wasForced === true;
+    const isSplit = stored.members?.length === 1 && !isForced && listsSeveral(bootstrap);
+    if (isSplit && !(await hasRun(directory))) throw restoredAlone(directory);
     context.logger.info('found data, so the initial-* settings are ignored', { directory });
     const isReplaced = await obeyForce(bootstrap, held, ports, context);
     if (!isReplaced) return { identity: held.useSync(requireMemberFile), directory: held };

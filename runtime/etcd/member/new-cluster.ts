@@ -142,17 +142,31 @@ async function adoptIn(
           'start as the only member, set --initial-cluster-state=new.',
       );
     }
+    if (listsSeveral(flags)) throw restoredAlone(dataDir);
     await checkPorts();
     parent.confirm();
-    context.logger.warn('the restore had no --initial-cluster, so this is the only member', {
-      ignoredMembers: flags.initialCluster,
-    });
+    context.logger.warn('the restore had no --initial-cluster, so this is the only member');
     const identity = soleMember(flags, context);
     await withStoppedMember(source, 'read', (_member, held) =>
       foundCluster(held, directory, { bumpRevision: 0 }, context, () => identity),
     );
   }
   for (const replica of replicas) moveIn(parent, replica, `${replica}.unused`);
+}
+
+/** Whether `--initial-cluster` has more than one name. With data, it may be malformed. */
+export function listsSeveral({ initialCluster = '' }: BootstrapFlags): boolean {
+  const entries = initialCluster.split(',').filter((entry) => entry.includes('='));
+  return new Set(entries.map((entry) => entry.split('=')[0]?.trim())).size > 1;
+}
+
+/** If the listed members were restored in the same way, each would be a cluster of its own. */
+export function restoredAlone(directory: string): CommandError {
+  return new CommandError(
+    `${directory} was restored as the only member, but --initial-cluster lists several, which ` +
+      'would each serve their own data. Move it aside, and restore every member with that ' +
+      '--initial-cluster. To start alone and add the others, list only this member.',
+  );
 }
 
 function nextPath(directory: string): string {
