@@ -183,7 +183,7 @@ module.exports = tseslint.config(
       'runtime/{etcd/check,undelete}/**',
       'runtime/client/{command-access,library-access,control/{target,kubeconfig/exec-plugin}}.ts',
       'runtime/{cluster/{stop-cluster,machines/admin-directory},pki/rotation-files}.ts',
-      'runtime/etcd/snapshot/{convert,etcd-file-check,stopped-etcd}.ts',
+      'runtime/etcd/snapshot/{convert,etcd-file-check,stopped-etcd,takeover}.ts',
     ],
     rules: { 'keelson/no-blocking-file-call': 'error' },
   },

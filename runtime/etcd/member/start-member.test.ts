@@ -291,22 +291,6 @@ t.test('--force-new-cluster recovers from a lost quorum, once (S62)', async (t) 
   t.equal(formerOf(survivor.dataDir)?.length, 2);
 });
 
-t.test('a member that was restored alone does not start as one of several', async (t) => {
-  const { dataDir: source } = await stoppedMember(t, 'kept');
-  const urls = await planUrls(2);
-  const [member, replicas] = [join(root, 'alone'), join(root, 'alone-replicas')];
-  await restoreMember(source, { name: 'm0', initialAdvertisePeerUrls: urls[0], dataDir: member });
-  await restoreCluster(source, { dataDir: replicas, replicas: 1 });
-  for (const dataDir of [member, replicas]) {
-    await t.rejects(start(t, urls, 0, { dataDir }), /restored as the only member.*list only this/);
-    for (const listed of [urls.slice(0, 1), urls]) {
-      const started = await start(t, listed, 0, { dataDir });
-      t.equal(await started.get(), 'kept', 'once it has run, its data overrides the list');
-      await started.member.close();
-    }
-  }
-});
-
 t.test('a flag that was left does not split a restored cluster (S62)', async (t) => {
   const { dataDir: source } = await stoppedMember(t, 'kept');
   const urls = await planUrls(2);

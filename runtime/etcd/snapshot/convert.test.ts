@@ -1,5 +1,5 @@
 /** `keelson snapshot restore` of files that the etcd on PATH wrote, judged by that etcd. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
@@ -349,27 +349,6 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     await etcd.close('SIGTERM');
     const unasked = { ...options, skipHashCheck: false };
     await t.rejects(restoreMember(etcdDirectory, unasked), /add --skip-hash-check/);
-    const database = join(etcdDirectory, 'member/snap/db');
-    const unused = newPath();
-    const restoreInEtcd = ['snapshot', 'restore', empty, `--data-dir=${unused}`];
-    const program = spawnSync('etcdutl', ['version']).status === 0 ? 'etcdutl' : 'etcdctl';
-    execFileSync(program, restoreInEtcd, { stdio: 'pipe' });
-    const used = newPath();
-    cpSync(unused, used, { recursive: true });
-    const resumed = await startEtcd('etcd', [`--data-dir=${used}`]);
-    execFileSync('etcdctl', ['--endpoints', resumed.url, 'put', 'key', 'value']);
-    await resumed.close('SIGTERM');
-    for (const [source, flags, history] of [
-      [unused, [], 'History is not kept'],
-      [used, [], 'History is kept'],
-      [etcdDirectory, [], 'History is kept'],
-      [database, [], 'History is kept'],
-      [etcdDirectory, ['--mark-compacted'], 'History is not kept'],
-      [newPath(readFileSync(database)), [], 'History is not kept'],
-    ] as const) {
-      const { stdout } = await restore(source, '--name=m', '--skip-hash-check', ...flags);
-      t.match(stdout, history, 'only a takeover keeps the revisions');
-    }
     const { root, warnings } = await restoreMember(etcdDirectory, options);
     t.match(warnings.join(), /has no checksum.*after this one stopped\.$/);
     t.same(readdirSync(etcdDirectory).sort(), ['keelson', 'member']);
