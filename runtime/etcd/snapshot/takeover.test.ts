@@ -1,4 +1,4 @@
-/** Of all that the etcd on PATH leaves behind, only its own directory keeps its revisions (S97). */
+/** The directory of a stopped etcd keeps its revisions, and no form of a backup does (S97). */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { copyFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
