@@ -54,12 +54,22 @@ t.test('a forced recovery keeps every write, wherever it is interrupted', option
     machine.disk.cut(random);
   };
   let revision = 1;
+  let writes = 0;
+  let clusterId: string | undefined;
   const writeAndCut = async (...flags: string[]) => {
     await start(...flags);
     t.equal(machine.exit, undefined, 'it starts', { output: machine.output });
-    const response = await fetch(`${client}/v3/kv/put`, { method: 'POST', body: '{"key":"aw=="}' });
-    const { header } = (await response.json()) as { header: Record<string, string> };
-    t.equal(header['revision'], String(++revision));
+    const body = '{"key":"aw==","prev_kv":true}';
+    const response = await fetch(`${client}/v3/kv/put`, { method: 'POST', body });
+    type Fields = Record<string, string>;
+    const put = (await response.json()) as { header: Fields; prev_kv?: Fields };
+    const { header, prev_kv: previous = { version: '0', mod_revision: '1' } } = put;
+    t.has(previous, { version: `${writes++}`, mod_revision: `${revision}` }, 'no write is lost');
+    const isRecovered = clusterId !== undefined && header['cluster_id'] !== clusterId;
+    const skipped = Number(header['revision']) - revision - 1;
+    t.ok(isRecovered ? skipped > 0 : skipped === 0, 'only a recovery raises the revision');
+    revision = Number(header['revision']);
+    clusterId = header['cluster_id'];
     await machine.kill();
     machine.disk.cut(random, TOTAL_LOSS);
     return header['cluster_id'];
