@@ -37,7 +37,12 @@ export class World {
   async serve(
     name: string,
     store: ServedStore,
-    options: { clusterId?: string; memberId?: string; hasLeader?: () => boolean } = {},
+    options: {
+      clusterId?: string;
+      memberId?: string;
+      hasLeader?: () => boolean;
+      logMarks?: string[];
+    } = {},
   ): Promise<{ process: SimProcess; server: KvServer }> {
     const process = this.simulator.process(name);
     const { clusterId = '00000000000000c1', hasLeader = () => true } = options;
@@ -45,6 +50,7 @@ export class World {
       store,
       clusterId,
       memberId: options.memberId ?? '0000000000000001',
+      logMarks: () => options.logMarks ?? [],
       health: { hasLeader, onChange: () => () => undefined },
       logger: nullLogger,
     });

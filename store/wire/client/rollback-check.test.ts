@@ -5,6 +5,7 @@ import { FaultyProcess, type Simulator } from '../../../base/test-support/simula
 import { StoreClient } from '../../client/store-client';
 import { storeError } from '../../errors';
 import type { Kv, Revision } from '../../kv';
+import { logMark } from '../../replica/membership/log-mark';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import { double, World } from '../../test-support/wire-world';
 import { createKvClient } from './kv-client';
@@ -96,6 +97,33 @@ t.test('a member that lags, and names no logs, ends no watch', async (t) => {
   await put(simulator, copy, 'b', 'c', 'd');
   await simulator.runUntil('the event arrives', () => seen.steps > 0 || seen.error !== undefined);
   t.strictSame(seen, { steps: 1 });
+});
+
+t.test('a new log ends a watch only once its member is part of a quorum', async (t) => {
+  const marks = (logId: string) => [logMark({ memberId: '0'.repeat(15) + '1', logId })];
+  for (const isElected of [false, true]) {
+    const world = new World('wiped');
+    const { kv } = await world.store();
+    const known = { logMarks: marks('a'.repeat(32)) };
+    const first = await world.serve('a', kv, known);
+    const client = world.client(['a']);
+    const seen = watchAll(client);
+    await put(world.simulator, client, 'a');
+    first.process.kill();
+    let checks = 0;
+    const currentRevision = () =>
+      ++checks > 1 && isElected
+        ? kv.currentRevision()
+        : Promise.reject(storeError('RAFT_NO_LEADER', 'none'));
+    const wiped = { logMarks: marks('b'.repeat(32)), hasLeader: () => false };
+    const second = await world.serve('a', double(kv, { currentRevision }), wiped);
+    await world.simulator.runFor(2_000);
+    t.ok(checks > 1);
+    second.process.kill();
+    await world.serve('a', kv, known);
+    await world.simulator.runFor(2_000);
+    t.equal(seen.error !== undefined, isElected);
+  }
 });
 
 t.test('another founding ends a watch, although it has got further', async (t) => {

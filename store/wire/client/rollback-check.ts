@@ -6,7 +6,7 @@
  * Either of these is proof, which a lagging member cannot give:
  *
  *   - Its linearizable revision is below one that the client has seen before it asked.
- *   - It knows a member by another log than the previous replica did (S69).
+ *   - It has a leader, and knows a member by another log than the previous replica did (S69).
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import { finalError, type StoreError } from '../../errors';
@@ -33,6 +33,8 @@ export class RollbackCheck {
   #uncheckedRevision = 0;
   #newestRevision = 0;
   #logMarks: LogMarks = [];
+  /** The marks of a replica without a leader, which may be one member that has lost its data. */
+  #unprovenMarks: LogMarks = [];
   #askedId: number | undefined;
   #cancelRetry: Cancel | undefined;
 
@@ -46,15 +48,12 @@ export class RollbackCheck {
   }
 
   /** Call it before the watches resume on `connection`. */
-  moveTo({ logMarks }: ClientConnection): void {
+  moveTo({ logMarks, hasLeader }: ClientConnection): void {
     this.#uncheckedRevision = this.seenRevision;
     this.#newestRevision = 0;
     this.#askedId = undefined;
-    const isOther = compareFoundings(this.#logMarks, logMarks) === 'other';
-    if (logMarks.length > 0) this.#logMarks = logMarks;
-    if (!isOther || !this.#host.hasWatches()) return;
-    this.#uncheckedRevision = 0;
-    this.#fail('it has been founded or restored anew');
+    this.#unprovenMarks = logMarks;
+    if (hasLeader) this.#adopt(logMarks);
   }
 
   /**
@@ -71,6 +70,9 @@ export class RollbackCheck {
 
   /** Notes any message of a replica. */
   see(id: number, body: ServerBody): void {
+    if (this.#unprovenMarks.length > 0 && this.#host.current()?.hasLeader === true) {
+      this.#adopt(this.#unprovenMarks);
+    }
     if ('revision' in body && body.revision > this.#newestRevision) {
       this.#newestRevision = body.revision;
     } else if (body.kind === 'txn' && body.result.revision > this.#newestRevision) {
@@ -88,12 +90,23 @@ export class RollbackCheck {
     if (response.kind === 'revision') {
       const seen = this.#uncheckedRevision;
       this.#uncheckedRevision = 0;
-      if (response.revision >= seen) return;
+      if (this.#adopt(this.#unprovenMarks) || response.revision >= seen) return;
       this.#fail(`it has gone back from revision ${seen} to ${response.revision}`);
     } else if (response.kind === 'failure' && response.failure.code !== 'STORE_AUTH_REFUSED') {
       this.#cancelRetry?.();
       this.#cancelRetry = this.#host.clock.after(RETRY_DELAY_MS, () => this.ask());
     }
+  }
+
+  /** Takes the marks of a replica that belongs to a quorum. True if that has ended the watches. */
+  #adopt(logMarks: LogMarks): boolean {
+    const isOther = compareFoundings(this.#logMarks, logMarks) === 'other';
+    if (logMarks.length > 0) this.#logMarks = logMarks;
+    this.#unprovenMarks = [];
+    if (!isOther || !this.#host.hasWatches()) return false;
+    this.#uncheckedRevision = 0;
+    this.#fail('it has been founded or restored anew');
+    return true;
   }
 
   #fail(proof: string): void {
