@@ -49,7 +49,7 @@ export function warningsOf({ proposal, plan, outcome }: Planned): string[] {
 /** Why a Service is skipped. */
 export function conflictText({ service, value, holder }: Conflict): string {
   return (
-    `Service ${service} had ${value}, which belongs to Service ${holder} now. Create it anew, or ` +
+    `Service ${service} had ${value}, which belongs to Service ${holder} now. Recreate it, or ` +
     'free that value and repeat the command.'
   );
 }

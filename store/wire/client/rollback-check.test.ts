@@ -144,7 +144,10 @@ t.test('another founding ends a watch, although it has got further', async (t) =
   await put(simulator, cluster.client().kv, 'a', 'b', 'c');
   process.resume();
   await simulator.runUntil('the watch goes on', () => seen.steps > 1 || seen.error !== undefined);
-  t.match(seen, { steps: 1, error: { code: WENT_BACK.code, message: /founded or restored anew/ } });
+  t.match(seen, {
+    steps: 1,
+    error: { code: WENT_BACK.code, message: /founded or restored again/ },
+  });
 });
 
 t.test('a watch outlasts the loss of each member in turn, and a power cut', async (t) => {

@@ -105,7 +105,7 @@ export class RollbackCheck {
     this.#unprovenMarks = [];
     if (!isOther || !this.#host.hasWatches()) return false;
     this.#uncheckedRevision = 0;
-    this.#fail('it has been founded or restored anew');
+    this.#fail('it has been founded or restored again');
     return true;
   }
 
