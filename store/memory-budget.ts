@@ -5,25 +5,28 @@ const MIB = 1024 * 1024;
 /** A process that has nothing in these buffers needs about this much. */
 const BASE_BYTES = 128 * MIB;
 
-/** Each buffer has its full size from a limit of about 2 GiB. */
+/** Each buffer but the index has its full size from a limit of about 2 GiB. */
 export interface MemoryBudget {
   /** What is written between two flushes. LevelDB holds twice that, and the Raft log 1.5 times. */
   readonly flushBytes: number;
-  /** The index of recent changes, which speeds up reads at older revisions. */
-  readonly changeIndexBytes: number;
+  /** The index of all keys and their versions. A member that reaches this is full (S27). */
+  readonly indexBytes: number;
   /** Writes that wait for admission. Each is held twice: as its request, and as its entry. */
   readonly queuedWriteBytes: number;
   /** Partial requests and unsent responses of the etcd API. */
   readonly etcdClientBytes: number;
 }
 
-/** The lower bounds leave room for the largest request and the largest response. */
-export function memoryBudget(limitBytes = Infinity): MemoryBudget {
+/**
+ * The lower bounds leave room for the largest request and the largest response. Only the index has
+ * no upper bound, so it also follows the machine's memory, which the member shares with others.
+ */
+export function memoryBudget(limitBytes = Infinity, machineBytes = Infinity): MemoryBudget {
   const share = (divisor: number, min: number, max: number): number =>
     Math.min(max, Math.max(min, Math.floor((limitBytes - BASE_BYTES) / divisor)));
   return {
     flushBytes: share(32, 4 * MIB, 16 * MIB),
-    changeIndexBytes: share(48, 2 * MIB, 32 * MIB),
+    indexBytes: share(2, 32 * MIB, Math.floor(machineBytes / 4)),
     queuedWriteBytes: share(7, 16 * MIB, STORE_LIMITS.queuedWriteBytesMax),
     etcdClientBytes: share(1.5, 256 * MIB, 512 * MIB),
   };

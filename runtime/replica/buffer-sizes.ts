@@ -1,4 +1,5 @@
 /** The settings of a replica that follow the memory limit of its process. */
+import { totalmem } from 'node:os';
 import { memoryLimitBytes } from '../../base/node/memory-limit';
 import { DEFAULT_LOG_RETENTION, type LogRetention } from '../../raft';
 import { memoryBudget, type MemoryBudget } from '../../store/memory-budget';
@@ -8,7 +9,7 @@ export function bufferSizes(retainedBytes: number | 'auto' = 'auto'): {
   readonly memory: MemoryBudget;
   readonly retention: LogRetention;
 } {
-  const memory = memoryBudget(memoryLimitBytes());
+  const memory = memoryBudget(memoryLimitBytes(), totalmem());
   const releaseEveryBytes = 1.5 * memory.flushBytes;
   return { memory, retention: { ...DEFAULT_LOG_RETENTION, releaseEveryBytes, retainedBytes } };
 }

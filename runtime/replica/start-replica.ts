@@ -144,8 +144,8 @@ async function assemble(
   const { login, ...tuning } = options.tuning ?? {};
   const { quotaBytes } = options;
   const sizes = bufferSizes(options.retainedLogBytes);
-  const { flushBytes, changeIndexBytes } = sizes.memory;
-  const thresholds = tuningWith({ flushBytes, changeIndexBytes, ...attachHarness() });
+  const { flushBytes } = sizes.memory;
+  const thresholds = tuningWith({ flushBytes, ...attachHarness() });
   const filesLimit = openFilesLimit();
   const known = new KnownPeers(directory, config.peers, logger);
   const metricsOptions = { plain: options.metricsListen, ports, connections };

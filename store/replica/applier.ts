@@ -139,7 +139,7 @@ export class Applier implements AnyStateMachine {
     this.#stop.abort();
   }
 
-  #count({ changes, sweeps }: BatchResult): void {
+  #count({ changes, unlisted }: BatchResult): void {
     const counts = this.changedKeys;
     for (const { events } of changes) {
       for (const { kind } of events) {
@@ -147,9 +147,9 @@ export class Applier implements AnyStateMachine {
         else counts.delete += 1;
       }
     }
-    for (const { changeCount, puts } of sweeps) {
-      counts.put += puts.length;
-      counts.delete += changeCount - puts.length;
+    for (const { puts, deletes } of unlisted) {
+      counts.put += puts;
+      counts.delete += deletes;
     }
   }
 

@@ -103,6 +103,8 @@ export interface AssembledStore {
   readonly restart: Pick<RestartCatchUp, 'pending'>;
   /** Runs the store's maintenance. The owner may add jobs. */
   readonly scheduler: MaintenanceScheduler;
+  /** Whether a watch needs the previous value of a key that is changed. */
+  wantsPrevious(key: Uint8Array): boolean;
   /** Replicates a command that this member itself issues. */
   submit(body: CommandBody): Promise<CommandResult>;
   /** Messages to this member were dropped. */
@@ -297,6 +299,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     store,
     restart,
     scheduler,
+    wantsPrevious: (key) => feed.wantsPrevious(key),
     submit: (body) => proposals.submit(body),
     messagesLost: (id) => proposals.messagesLost(id),
     load: () => ({

@@ -135,7 +135,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     identity: wal.identity,
     table: () => state.current.members(),
     agreedLogs: opened.agreedLogs,
-    size: () => ({ revision: state.current.revision(), keys: state.current.counter.total }),
+    size: () => ({ revision: state.current.revision(), keys: state.current.index.keys }),
     clock,
     logger,
   });

@@ -30,8 +30,7 @@ export interface ReplicaFigures {
   readonly proposalsFailed: number;
   readonly revision: Revision;
   readonly compactRevision: Revision;
-  /** Live keys; undefined while they are counted after a start. */
-  readonly keys: number | undefined;
+  readonly keys: number;
   /** The keys that this member has put and deleted since it started. */
   readonly changedKeys: Readonly<Applier['changedKeys']>;
   readonly quotaBytes: number;
@@ -99,7 +98,7 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       answers: server.answers,
       revision: state.current.revision(),
       compactRevision: state.current.compactRevision(),
-      keys: state.current.counter.total,
+      keys: state.current.index.keys,
       changedKeys: { ...applier.changedKeys },
       quotaBytes,
       hasState: voters.length > 0,

@@ -21,7 +21,7 @@ import {
   type StateEntry,
   type StateStoreOptions,
 } from '../state';
-import { DamagePolicy, reactionToDamage } from './damage-policy';
+import { DamagePolicy } from './damage-policy';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver';
 import { takeSnapshot } from './snapshots/take-snapshot';
 
@@ -35,7 +35,7 @@ export interface ServedState {
 /** For a reader that waits between its reads: each goes to the state that is current then. */
 export function following(
   state: ServedState,
-): Pick<StateStore, 'ranges' | 'events' | 'revision' | 'compactRevision' | 'schema'> {
+): Pick<StateStore, 'ranges' | 'events' | 'revision' | 'compactRevision'> {
   return {
     get ranges() {
       return state.current.ranges;
@@ -45,7 +45,6 @@ export function following(
     },
     revision: () => state.current.revision(),
     compactRevision: () => state.current.compactRevision(),
-    schema: () => state.current.schema(),
   };
 }
 
@@ -84,18 +83,11 @@ export class ReplicaState implements ServedState {
 
   /** Checks what the engine holds. */
   static async open(options: ReplicaStateOptions): Promise<ReplicaState> {
-    const { store, engine, memberId } = options;
+    const { store, engine } = options;
     const onFlushDamage = (error: StoreError): void => void opened.state?.damage.report(error);
     const opened: { state?: ReplicaState } = {};
     const current = await StateStore.open({ ...store, engine, onFlushDamage });
-    const state = (opened.state = new ReplicaState(options, current));
-    await countIfSmall(current, engine).catch((error: unknown) => {
-      const reaction = reactionToDamage(current.applied().confState, memberId);
-      // A start that fails rebuilds the state at once.
-      if (!isCorruption(error) || reaction === 'rebuild') throw error;
-      state.damage.report(error);
-    });
-    return state;
+    return (opened.state = new ReplicaState(options, current));
   }
 
   private constructor(options: ReplicaStateOptions, current: StateStore) {
@@ -190,7 +182,6 @@ export class ReplicaState implements ServedState {
     const { engines, store } = this.#options;
     const onFlushDamage = (error: StoreError): void => void this.damage.report(error);
     const next = await StateStore.open({ ...store, engine, onFlushDamage });
-    await countIfSmall(next, engine);
     this.#checkForward(next);
     next.syncEveryBatch = isAlone(next.applied().confState);
     const { faults = noFaults } = store;
@@ -247,12 +238,6 @@ export class ReplicaState implements ServedState {
       fromRevision: current.revision(),
     });
   }
-}
-
-/** Counts the keys of a small state at once, for its status and its peers. */
-async function countIfSmall(state: StateStore, engine: KvEngine): Promise<void> {
-  if ((await engine.sizeBytes()) > state.tuning.countedBytesMax) return;
-  while (state.counter.isDue) if (!(await state.counter.readSlice())) break;
 }
 
 /** Whether the receiver's header is of this very snapshot. */

@@ -1,6 +1,8 @@
 /** A replica's status, combined from Raft and its state. */
 import type { MemberId, RaftNode } from '../../raft';
 import type { MemberStatus, TransferResult } from '../kv';
+import { SCHEMA_VERSION } from '../mvcc';
+import { databaseBytesOf } from './maintenance/fill';
 import type { FoundingCheck } from './membership/founding-check';
 import type { ReplicaConfig } from './replica-options';
 import type { ReplicaState } from './replica-state';
@@ -26,9 +28,8 @@ export async function memberStatus(
   { state, rebuiltMs }: { readonly state: ReplicaState; readonly rebuiltMs: number },
   foundings: FoundingCheck,
 ): Promise<MemberStatus> {
-  const databaseBytes = await state.current.visibleBytes();
+  const databaseBytes = await databaseBytesOf(state.current);
   const { role, leaderId, term, commitIndex, appliedIndex, confState } = node.status();
-  const version = state.current.schema();
   const { logs, keys } = foundings.announce();
   return {
     name,
@@ -46,7 +47,7 @@ export async function memberStatus(
     alarms: state.current.alarms(),
     rebuiltMs,
     undeleteFromMs: state.current.retainer.reachMs(),
-    format: { version, isHeld: holdFormat, oldestRelease: OLDEST_RELEASE },
+    format: { version: SCHEMA_VERSION, isHeld: holdFormat, oldestRelease: OLDEST_RELEASE },
     founding: {
       logs,
       conflicts: foundings.conflicts(),

@@ -179,7 +179,7 @@ export class ReplicatedStore implements ServedStore {
     refuse(checkTxnLimits(txn, limits, attempt));
     if (isReadOnly(txn))
       return counted(txn, attempt, await this.#read(attempt, (served) => served.read(txn)));
-    if (!isAlwaysBounded(txn, state.current)) await this.#checked(prepareTxn(txn, state, attempt));
+    if (!isAlwaysBounded(txn)) await this.#checked(prepareTxn(txn, state, attempt));
     const body = { kind: 'txn', txn } as const;
     let result = await this.#writes.submit(body, attempt);
     // Apply leaves a result that is too large for it to the proposer.

@@ -9,22 +9,17 @@
 import { assert } from '../../../base/assert';
 import { Serial } from '../../../base/async/serial';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
-import { storeError } from '../../errors';
 import type { Lessor } from '../../lease';
 import type { ServedState } from '../replica-state';
-import { leasesLackingRoom } from './expiry-room';
 
 /** The work of a step, in bytes of keys: at most 1,000 keys, or 200 leases. */
 const STEP_COST = 256_000;
 const KEY_COST = 256;
 const LEASE_COST = 1_280;
-/** Each lease may need a sweep if its values are large, and too many sweeps block apply (S9). */
-const SWEEPS_MAX = 200;
+const STEP_LEASES_MAX = STEP_COST / LEASE_COST;
 const ROUND_LEASES_MAX = 10_000;
 const RETRY_MS = 100;
 const RETRY_AFTER_ERROR_MS = 1_000;
-const RETRY_FOR_SPACE_MS = 5_000;
-const NO_ROOM = 'The expiry of large leases waits for room: compact, or free disk space';
 
 /** The timers, state and log of one leader's term. */
 export interface LeaseExpirerOptions {
@@ -93,17 +88,12 @@ export class LeaseExpirer {
     try {
       const step = due.slice(0, await this.#countFitting(due));
       assert(step.length > 0 || signal.aborted, 'a step takes a lease, so that its round ends');
-      assert(step.length <= SWEEPS_MAX, 'a step is bounded', { leases: step.length });
-      const waiting = await leasesLackingRoom(state.current, step, (id) => this.#keysOf(id));
-      const fitting = step.filter((id) => !waiting.includes(id));
+      assert(step.length <= STEP_LEASES_MAX, 'a step is bounded', { leases: step.length });
       // A lease may have been renewed, or replaced under its id, since it fell due.
-      const ending = fitting.filter((id) => lessor.deadlineMs(id) <= dueMs && mayExpire(id));
+      const ending = step.filter((id) => lessor.deadlineMs(id) <= dueMs && mayExpire(id));
       if (ending.length > 0) await expire(ending);
       due.splice(0, step.length);
-      this.#retry(fitting, RETRY_MS);
-      if (waiting.length === 0) return;
-      this.#retry(waiting, RETRY_FOR_SPACE_MS);
-      onError(storeError('STORE_NO_SPACE', NO_ROOM));
+      this.#retry(step, RETRY_MS);
     } catch (error) {
       this.#retry(due.splice(0), RETRY_AFTER_ERROR_MS);
       if (!signal.aborted) onError(error);
@@ -119,8 +109,8 @@ export class LeaseExpirer {
 
   /** Reads the keys of twice as many leases each time, so that few are read in vain. */
   async #countFitting(due: readonly string[]): Promise<number> {
-    const { state, signal } = this.#options;
-    const countMax = Math.min(due.length, Math.max(1, SWEEPS_MAX - state.current.sweeper.count));
+    const { signal } = this.#options;
+    const countMax = Math.min(due.length, STEP_LEASES_MAX);
     let count = 0;
     let total = 0;
     while (count < countMax && total < STEP_COST && !signal.aborted) {
@@ -134,11 +124,7 @@ export class LeaseExpirer {
   }
 
   async #costOf(leaseId: string): Promise<number> {
-    const keys = await this.#keysOf(leaseId);
+    const keys = await this.#options.state.current.attachedKeys(leaseId, { bytesMax: STEP_COST });
     return keys.reduce((sum, key) => sum + KEY_COST + key.length, LEASE_COST);
-  }
-
-  #keysOf(leaseId: string): Promise<readonly Uint8Array[]> {
-    return this.#options.state.current.attachedKeys(leaseId, { bytesMax: STEP_COST });
   }
 }

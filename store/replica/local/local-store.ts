@@ -11,6 +11,7 @@ import { tuningWith } from '../../tuning';
 import type { ServedStore } from '../../wire';
 import { Applier } from '../applier';
 import { assembleStore } from '../assemble-store';
+import { databaseBytesOf } from '../maintenance/fill';
 import { localMembership } from './local-membership';
 import { LocalProposer } from './local-proposer';
 
@@ -60,6 +61,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     clusterId,
     tuning: tuningWith({ flushBytes: FLUSH_BYTES }),
     onApplied: (outcome) => applier.visible(outcome),
+    wantsPrevious: (key): boolean => assembled.wantsPrevious(key),
   });
   const applier = new Applier({ current: state });
   const proposer = new LocalProposer(memberId, fail);
@@ -91,7 +93,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
       commitIndex: state.applied().index,
       appliedIndex: state.applied().index,
       revision: state.revision(),
-      databaseBytes: await state.sizeBytes(),
+      databaseBytes: await databaseBytesOf(state),
       address: '',
       alarms: state.alarms(),
       rebuiltMs: 0,

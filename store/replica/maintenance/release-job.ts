@@ -5,6 +5,7 @@ import type { Logger } from '../../../base/ports/logger';
 import type { StateStore } from '../../state';
 import { oldestWithin, revisionBy } from '../../timeline';
 import type { ServedState } from '../replica-state';
+import { databaseBytesOf } from './fill';
 import type { Job } from './scheduler';
 
 /** The limits and dependencies of a {@link ReleaseJob}. */
@@ -61,7 +62,7 @@ export class ReleaseJob implements Job {
     const { quotaBytes } = this.#options;
     const free = await state.reclaimer.lastingSpareBytes();
     if (state !== this.#options.state.current) return 0;
-    const room = FILLED_SHARE * quotaBytes - (await state.retainer.size.ownBytes());
+    const room = FILLED_SHARE * quotaBytes - (await databaseBytesOf(state));
     const diskRoom = FREE_SHARE * (free - state.tuning.retained.reserveBytes);
     const bytesMax = Math.min(QUOTA_SHARE * quotaBytes, room, diskRoom);
     return oldestWithin(state.retainer.timeline(), state.compactRevision(), bytesMax);

@@ -9,13 +9,11 @@ export type JobName =
   | 'tightDisk'
   | 'verification'
   | 'quotaReclaim'
-  | 'sweepReclaim'
-  | 'sweep'
   | 'compaction'
   | 'wasteReclaim'
   | 'erasure'
   | 'backlog'
-  | 'countIndex'
+  | 'storedIndex'
   | 'idleFlush'
   | 'tableCheck'
   | 'receivedCheck'
@@ -35,8 +33,6 @@ export interface JobRule {
   readonly waitsFor?: readonly JobName[];
   /** The jobs whose step is aborted when this one starts, if that step pins removed records. */
   readonly aborts?: readonly JobName[];
-  /** Lets a retry of an `aborts` job finish without pauses instead, or it might never finish. */
-  readonly hurriesRetry?: true;
   /** No other job starts in a corrupt state: a merge would spread the damage, and hide it (S7). */
   readonly runsWhenDamaged?: true;
 }
@@ -56,18 +52,12 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   // The engine begins it at the start. A reclaim waits for it, since its links keep old tables.
   verification: { delayMs: 0, retryMs: SECOND_MS },
   quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: SCRUBS },
-  sweepReclaim: { delayMs: 0, aborts: SCRUBS, hurriesRetry: true },
-  // Lists have to skip the records that a sweep has passed until those are reclaimed.
-  sweep: { delayMs: 0, waitsFor: ['sweepReclaim'] },
-  // A step of `sweep` also does a slice of compaction. This job does not wait for `sweepReclaim`,
-  // since watches can sweep faster than that follows.
-  compaction: { delayMs: 0, waitsFor: ['sweep'] },
+  compaction: { delayMs: 0 },
   wasteReclaim: { delayMs: 0, waitsFor: ['quotaReclaim'] },
   erasure: { delayMs: 0, aborts: SCRUBS },
   // Reading the whole state would slow the entries that follow a snapshot.
   backlog: { delayMs: 0 },
-  // A slice takes about two milliseconds: a fiftieth of the time at most.
-  countIndex: { delayMs: 100, waitsFor: ['backlog'] },
+  storedIndex: { delayMs: 0, waitsFor: ['backlog'] },
   idleFlush: { delayMs: SECOND_MS },
   // The periodic checks wait for nothing: their periods bound how long corruption is served (S7).
   // After a bad record, the table check still has to find the block, whose reads then fail.

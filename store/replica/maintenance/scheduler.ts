@@ -52,7 +52,7 @@ export interface SchedulerOptions {
 type Phase =
   | { readonly kind: 'idle' | 'ready' | 'failed' }
   | { readonly kind: 'delayed'; readonly cancel: Cancel }
-  | { readonly kind: 'running'; readonly abort: AbortController; isHurried: boolean };
+  | { readonly kind: 'running'; readonly abort: AbortController };
 
 interface Slot {
   readonly rule: JobRule;
@@ -116,24 +116,23 @@ export class MaintenanceScheduler {
     slot.phase = ms > 0 ? { kind: 'delayed', cancel: clock.after(ms, onTimer) } : { kind: 'ready' };
   }
 
-  #makeWay({ aborts = [], hurriesRetry }: JobRule): void {
+  #makeWay({ aborts = [] }: JobRule): void {
     for (const name of aborts) {
       const other = this.#slots.get(name);
       if (other?.phase.kind !== 'running' || other.job?.pinsRemoved?.() !== true) continue;
       mark('scrub gave way');
-      if (hurriesRetry && other.next === 'retryMs') other.phase.isHurried = true;
-      else other.phase.abort.abort();
+      other.phase.abort.abort();
     }
   }
 
   async #run(slot: Slot, job: Job): Promise<void> {
     const { clock, budget, fail } = this.#options;
-    const phase: Phase = { kind: 'running', abort: new AbortController(), isHurried: false };
+    const phase: Phase = { kind: 'running', abort: new AbortController() };
     const { signal } = phase.abort;
     let workStartMs = clock.monotonicMs();
     const pause = async (ownMs: number, bytes = 0): Promise<void> => {
       const ms = Math.max(ownMs, budget?.pauseMsAfter(workStartMs, bytes) ?? 0);
-      if (ms > 0) await delay(clock, phase.isHurried ? 0 : ms, signal);
+      if (ms > 0) await delay(clock, ms, signal);
       workStartMs = clock.monotonicMs();
       if (signal.aborted) throw storeError('STORE_STOPPED', 'Maintenance aborted');
     };

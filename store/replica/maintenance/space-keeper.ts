@@ -12,7 +12,6 @@ import { hasAlarm } from '../../alarm';
 import type { ReclaimMode, StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
 import type { AlarmKeeper } from './alarm-keeper';
-import { CountedSize, type SizeSample } from './counted-size';
 import { ErasureJob, type ErasureOptions } from './erasure-job';
 import type { Job, Jobs, StepControl } from './scheduler';
 
@@ -70,19 +69,13 @@ interface Retry {
 export class SpaceKeeper {
   readonly #options: SpaceKeeperOptions;
   readonly #erasure: ErasureJob;
-  /** With the state that it counts, which a snapshot may replace. */
-  #counted: { readonly size: CountedSize; readonly of: StateStore } | undefined;
   #pass: Pass | 'none' | 'ended' = 'none';
-  /** The revision since which a pass is due. */
-  #dueRevision = Infinity;
   /** The least size on disk since the last pass. */
   #bytesAfterReclaim = Infinity;
   /** As of the last pass. What an earlier run has compacted may not be reclaimed yet. */
   #compactDone = 0;
   /** The state's counters as of the last pass. */
   #removedBytes = 0;
-  #grownBytes = 0;
-  #retainedBytes = 0;
   #rewriteAtMs: number;
   #furtherRewrites = 0;
   #retry: Retry | undefined;
@@ -106,47 +99,24 @@ export class SpaceKeeper {
   async #look(signal: AbortSignal): Promise<void> {
     const { memberId, alarms, quotaBytes } = this.#options;
     const state = this.#options.state.current;
-    const { grownBytes, sweeper, retainer } = state;
     const isReclaimed = this.#pass === 'ended';
     const diskBytes = await state.sizeBytes();
-    const deadBytes = (await sweeper.unsweptBytes()) + (await retainer.size.hiddenBytes());
-    const sample = { grownBytes, diskBytes, deadBytes };
     if (signal.aborted || state !== this.#options.state.current) return;
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
     const limit = isUp ? quotaBytes * ROOM : quotaBytes;
-    const isFull = this.#sizeOf(sample, isUp).update(sample, isReclaimed) > limit;
+    const isFull = Math.min(state.usedBytes(), diskBytes) > limit;
     if (isReclaimed) this.#pass = 'none';
     this.#bytesAfterReclaim = isReclaimed
       ? diskBytes
       : Math.min(this.#bytesAfterReclaim, diskBytes);
     const mode = this.#pass === 'none' ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
-    this.#dueRevision =
-      mode === undefined ? Infinity : Math.min(this.#dueRevision, state.revision());
-    // A pass cannot free what a sweep has yet to remove. It does not wait for later deletes,
-    // nor for a sweep that itself waits for space.
-    const isSwept = sweeper.nextRevision > this.#dueRevision || sweeper.obstacle !== undefined;
-    if (mode !== undefined && isSwept) {
-      this.#dueRevision = Infinity;
+    if (mode !== undefined) {
       this.#pass = { mode, isUrgent: diskBytes > limit || mode === 'rewrite', isForced: isUp };
       // A short pass can make the alarm unnecessary. During a long one the state must not grow.
       if (isFull && !isReclaimed) return;
     }
     if (isUp && !isFull) mark('quota raised and cleared');
     alarms.set({ kind: 'noSpace', memberId }, isFull);
-  }
-
-  /** The current state's counter. Without an alarm, a start near the quota may follow a delete. */
-  #sizeOf(sample: SizeSample, isUp: boolean): CountedSize {
-    const { state, quotaBytes } = this.#options;
-    if (this.#counted?.of !== state.current) {
-      const size = new CountedSize(sample, isUp ? Infinity : quotaBytes * ROOM);
-      this.#counted = { size, of: state.current };
-      this.#bytesAfterReclaim = sample.diskBytes;
-      this.#removedBytes = 0;
-      this.#grownBytes = 0;
-      this.#retainedBytes = 0;
-    }
-    return this.#counted.size;
   }
 
   #duePass(
@@ -163,29 +133,21 @@ export class SpaceKeeper {
     if (isPostponed && !isUp) return undefined;
     const wanted = isPostponed ? undefined : (wantedPassOf(state.current) ?? retry?.mode);
     if (wanted !== undefined) return wanted;
-    const isCompacted = compactor.compactDone > this.#compactDone || this.#newlyRetainedBytes > 0;
+    const isCompacted = compactor.compactDone > this.#compactDone;
     if (isCompacted && (bytes > quotaBytes * ROOM || this.#isWasteful(bytes))) return 'reclaim';
-    if (bytes <= limit || clock.monotonicMs() < this.#rewriteAtMs) return undefined;
+    if (
+      Math.min(bytes, state.current.usedBytes()) <= limit ||
+      clock.monotonicMs() < this.#rewriteAtMs
+    )
+      return undefined;
     return isUp ? 'rewrite' : 'reclaim';
   }
 
   /** Whether a pass is worth its minutes of disk work. New data must not be taken for waste. */
   #isWasteful(bytes: number): boolean {
     const { current } = this.#options.state;
-    const removedBytes =
-      current.removal.removedBytes() - this.#removedBytes + this.#newlyRetainedBytes;
-    const grownBytes = current.grownBytes - this.#grownBytes;
-    const dataBytes = this.#bytesAfterReclaim + Math.max(0, grownBytes - removedBytes);
-    const isBloated = bytes > GROWTH * dataBytes && removedBytes > BLOAT_SHARE * bytes;
-    // Deletes raise `bytes` by copying their values to the history.
-    const heldBytes = Math.min(bytes, this.#bytesAfterReclaim + grownBytes);
-    const isLarge = bytes > current.tuning.wasteBytesMin;
-    return isLarge && (isBloated || removedBytes > REMOVED_SHARE * heldBytes);
-  }
-
-  /** A compaction that is retained has removed nothing, but its changes have left old copies. */
-  get #newlyRetainedBytes(): number {
-    return Math.max(0, this.#options.state.current.retainer.size.bytes - this.#retainedBytes);
+    const heldBytes = current.usedBytes() + current.retainer.size.bytes;
+    return bytes > current.tuning.wasteBytesMin && bytes > 2 * heldBytes;
   }
 
   async #run({ mode, isForced }: Pass, { signal, pause }: StepControl): Promise<void> {
@@ -194,10 +156,7 @@ export class SpaceKeeper {
     const { compactDone } = state.current.compactor;
     const isFirst = compactDone > this.#compactDone;
     this.#compactDone = compactDone;
-    this.#removedBytes = state.current.removal.removedBytes();
-    this.#grownBytes = state.current.grownBytes;
     const { retainer, reclaimer, tuning } = state.current;
-    this.#retainedBytes = retainer.size.bytes;
     const wanted = wantedPassOf(state.current) === mode ? retainer.passes.wanted : undefined;
     if (wanted) retainer.passes.wanted = undefined;
     // Under the alarm, clients wait for this very pass.

@@ -59,7 +59,7 @@ export class StateComparison implements Job {
   #settledIndex = 0;
   #isCorrupt = false;
   #isOutvoted = false;
-  /** Hashes from other members for entries that are not applied or swept here yet. */
+  /** Hashes from other members for entries that are not applied here yet. */
   #ahead: { readonly from: string; readonly point: HashPoint }[] = [];
 
   constructor(options: StateComparisonOptions) {
@@ -108,11 +108,8 @@ export class StateComparison implements Job {
       alarms.set({ kind: 'corrupt', memberId }, true);
       return;
     }
-    // Sweeps complete hashes without an apply.
-    this.applied();
     const points = state.current.hashes.newest();
     if (this.#dispute !== undefined) this.#ask();
-    // There is no hash to offer before the first sweep has finished.
     if (!isLeader() || points.length === 0) return;
     send(encodeSaidHashes({ points, isQuestion: false }));
     // Does a majority agree by now? Members may have been replaced.

@@ -1,4 +1,4 @@
-/** The jobs that keep a state compact and quick to read. Each step takes the current state. */
+/** The jobs that keep a state compact and quick to open. Each step takes the current state. */
 import { mark } from '../../../base/mark';
 import type { ServedState } from '../replica-state';
 import type { Job, Jobs } from './scheduler';
@@ -11,21 +11,16 @@ const BACKLOG = { sampleMs: 500, samplesMax: 120 } as const;
  * them. `turn` is awaited before each slice that removes records.
  */
 export function stateJobs(state: ServedState, turn?: () => Promise<void> | undefined): Jobs {
-  const inTurn = (slice: () => Promise<unknown>) => () => turn?.()?.then(slice) ?? slice();
+  const slice = (): Promise<unknown> => state.current.removal.historySlice();
   return {
-    sweepReclaim: {
-      isDue: () => state.current.sweeper.hasPiece,
-      step: () => state.current.sweeper.reclaimPiece(),
-    },
-    sweep: {
-      isDue: () => state.current.sweeper.isDue && !state.current.sweeper.isPostponed,
-      step: inTurn(() => state.current.compactSlice()),
-    },
     compaction: {
       isDue: () => state.current.removal.isHistoryDue,
-      step: inTurn(() => state.current.removal.historySlice()),
+      step: () => turn?.()?.then(slice) ?? slice(),
     },
-    countIndex: countIndexJob(state),
+    storedIndex: {
+      isDue: () => state.current.indexStore.isDue,
+      step: () => state.current.indexStore.store(),
+    },
   };
 }
 
@@ -44,20 +39,6 @@ export function backlogJob(state: ServedState, commitIndex: () => number): Job {
         await pause(BACKLOG.sampleMs);
         if (state.current.applied().index >= Math.min(earlier, commitIndex())) return;
         earlier = commitIndex();
-      }
-    },
-  };
-}
-
-/** Counts the keys, which reads the whole state after a start without a stored index. */
-export function countIndexJob(state: ServedState): Job {
-  return {
-    isDue: () => state.current.counter.isDue,
-    // It goes on after a start, and once a count has had to scan a missing block.
-    step: async ({ signal, pause }) => {
-      while (await state.current.counter.readSlice()) {
-        if (!state.current.counter.isWanted || signal.aborted) return;
-        await pause(0, Infinity);
       }
     },
   };

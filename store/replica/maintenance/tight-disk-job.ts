@@ -3,7 +3,6 @@
  * keeps merged tables for some seconds, and a backup or a scan keeps them until it ends.
  */
 import type { Logger } from '../../../base/ports/logger';
-import type { StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
 import type { Job } from './scheduler';
 
@@ -11,8 +10,6 @@ import type { Job } from './scheduler';
 export class TightDiskJob implements Job {
   readonly #state: ServedState;
   readonly #logger: Logger;
-  /** The revision of the last delete whose wait was logged. */
-  #loggedSweep = 0;
 
   constructor(state: ServedState, logger: Logger) {
     this.#state = state;
@@ -21,7 +18,6 @@ export class TightDiskJob implements Job {
 
   async step(): Promise<void> {
     const state = this.#state.current;
-    this.#logSweep(state);
     if ((await state.reclaimer.spareBytes()) >= state.tuning.spareBytes) return;
     const pinnedBytes = await state.checks.mergedFiles().catch((error: unknown) => {
       // The files of a replaced state are being deleted.
@@ -35,14 +31,5 @@ export class TightDiskJob implements Job {
     const ended = state.exports.closeAll(cause, { sparesPeers: spareBytes >= 0 });
     if (ended > 0) this.#logger.warn('ended a backup, scan or transfer', { cause });
     state.reclaimer.freeUnpinned();
-  }
-
-  #logSweep({ sweeper: { obstacle, nextRevision } }: StateStore): void {
-    if (obstacle === undefined || nextRevision === this.#loggedSweep) return;
-    this.#loggedSweep = nextRevision;
-    this.#logger.warn('postponed the cleanup of a large delete: compact, or free disk space', {
-      revision: nextRevision,
-      cause: obstacle,
-    });
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Rejects a writing transaction, before it is proposed, if applying it would hold or read too much.
- * Deletes need no check, since sweeps finish them in the background (S9). Keys written after the
- * check do not count: it is not part of the replicated state (S2).
+ * Deletes need no check, since they read no values (S9). Keys written after the check do not
+ * count: it is not part of the replicated state (S2).
  */
 import { hasCode } from '../../../base/error';
 import { pairBytes } from '../../answer-size';
@@ -9,7 +9,7 @@ import { sessionExpired } from '../../command';
 import { storeError } from '../../errors';
 import type { KeyRange, Operation, Revision, Txn } from '../../kv';
 import { HIGHEST_LIMITS, STORE_LIMITS } from '../../limits';
-import { joinRanges, LATEST_SCHEMA_VERSION, needsOfTxn, type TxnSource } from '../../mvcc';
+import { joinRanges, needsOfTxn, type TxnSource } from '../../mvcc';
 import { TurnBudget, verdictAt, type HistoricalState } from '../../state';
 import type { WriteAttempt } from '../../write-id';
 import { following, type ServedState } from '../replica-state';
@@ -17,24 +17,20 @@ import { following, type ServedState } from '../replica-state';
 /** The local state, which need not be current. */
 export interface MeasuredState extends HistoricalState {
   revision(): Revision;
-  schema(): number;
 }
 
+/** The number of pairs from which a transaction could exceed the byte limits, and is measured. */
+const MEASURED_PAIRS_MIN = Math.floor(
+  STORE_LIMITS.heldBytesPerTxnMax / HIGHEST_LIMITS.requestBytesMax,
+);
 const ADVICE =
   'Split it into smaller ones, or read the keys first. A delete without previous values has no limit';
 
 /** Whether a transaction is within the limits in any state, as it names only a few single keys. */
-export function isAlwaysBounded(txn: Txn, state: Pick<MeasuredState, 'schema'>): boolean {
+export function isAlwaysBounded(txn: Txn): boolean {
   let ranges = 0;
   needsOfTxn(txn, () => (ranges += 1));
-  return ranges === 0 && operationCount(txn) < measuredPairsMin(state);
-}
-
-/** The number of pairs from which a transaction could exceed the byte limits, and is measured. */
-function measuredPairsMin(state: Pick<MeasuredState, 'schema'>): number {
-  const { requestBytesMax } =
-    state.schema() >= LATEST_SCHEMA_VERSION ? HIGHEST_LIMITS : STORE_LIMITS;
-  return Math.floor(STORE_LIMITS.heldBytesPerTxnMax / requestBytesMax);
+  return ranges === 0 && operationCount(txn) < MEASURED_PAIRS_MIN;
 }
 
 /** Rejects a transaction that would read or hold too much. */
@@ -56,7 +52,7 @@ export async function requireBoundedTxn(
   // Each range may cover all of the keys, and return them again.
   let pairs = operationCount(reads);
   needsOfTxn(reads, () => (pairs += keys));
-  if (pairs < measuredPairsMin(state)) return;
+  if (pairs < MEASURED_PAIRS_MIN) return;
   const excess = await excessOf(txn, state).catch((error: unknown) => {
     if (hasCode(error, 'STORE_COMPACTED')) return undefined;
     throw error;
@@ -64,10 +60,7 @@ export async function requireBoundedTxn(
   if (excess !== undefined) reject(`Transaction too large: ${excess}. ${ADVICE}`);
 }
 
-/**
- * Runs {@link requireBoundedTxn}. Without a stored count index, the apply would scan the ranges
- * while all other writes wait, so they are counted first (S76).
- */
+/** Runs {@link requireBoundedTxn}, unless the transaction has been applied before. */
 export async function prepareTxn(
   txn: Txn,
   state: ServedState,
@@ -75,10 +68,6 @@ export async function prepareTxn(
 ): Promise<void> {
   // The repeat is not evaluated, and its result comes from the history.
   if (attempt.writeId !== undefined && state.current.isDecided(attempt.writeId)) return;
-  const { counter } = state.current;
-  const ranges: KeyRange[] = [];
-  if (!counter.isBuilt) needsOfTxn(txn, ({ range }) => ranges.push(range));
-  for (const range of joinRanges(ranges)) await counter.readRange(range);
   await requireBoundedTxn(txn, following(state), attempt);
 }
 

@@ -39,6 +39,7 @@ export async function openReplicaState(
         tuning: tuningWith(config.tuning),
         ...(faults !== undefined && { faults }),
         onApplied: (outcome) => opened.parts?.applier.visible(outcome),
+        wantsPrevious: (key) => opened.parts?.assembled.wantsPrevious(key) ?? false,
       },
       memberId: config.memberId,
       votesOnceCaughtUp: config.votesOnceCaughtUp,
