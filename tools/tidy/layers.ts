@@ -27,6 +27,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['store/etcd/', 2],
   ['store/state/', 3],
   ['store/feed/', 3],
+  ['store/legacy/', 3],
   ['store/replica/', 4],
   ['store/backup/', 4],
   ['store/migrate/', 4],

@@ -1,0 +1,171 @@
+/**
+ * Converts a state of layout 1 to 4 when it is first opened (S60):
+ *
+ * 1. Read and verify all of it, and check that the disk and the memory suffice.
+ * 2. Write it into a new engine, and open that as a start would.
+ * 3. Switch to the new engine, and drop the old one.
+ *
+ * The old engine is only read. So a crash leaves either it or the whole new one.
+ */
+import type { Clock } from '../../base/ports/clock';
+import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
+import { nullLogger, type Logger } from '../../base/ports/logger';
+import { chunksOf, type EngineEntry, type EngineSet, type KvEngine } from '../engine';
+import { isCorruption, storeError } from '../errors';
+import {
+  META_KEYS,
+  NAMESPACE,
+  namespaceBounds,
+  putApplied,
+  putRetained,
+  RecordWriter,
+} from '../mvcc';
+import { checkOwner, openState } from '../state';
+import type { StoreTuning } from '../tuning';
+import { Needs } from './needs';
+import { OLD_NAMESPACE } from './records';
+import { StateWriter } from './state-writer';
+import { hasLegacyLayout, readStoredState, type StoredState } from './stored-state';
+import { TABLES, Translator } from './translator';
+
+/** The owner of an engine set. */
+export interface ConversionOptions {
+  readonly clusterId: string;
+  readonly clock: Clock;
+  readonly logger?: Logger | undefined;
+  readonly tuning?: StoreTuning | undefined;
+  readonly faults?: FaultPoint | undefined;
+  /** See `MemoryBudget`. Default: no limit. */
+  readonly indexBytes?: number | undefined;
+  /** How the active engine is opened. */
+  readonly open?: Parameters<EngineSet['open']>[0];
+  /** Called when a conversion begins. */
+  readonly onBegin?: () => void;
+  /** Called once all of the old state was read. */
+  readonly onRead?: () => Promise<void>;
+}
+
+const { current, shadow, revisionLog, history } = OLD_NAMESPACE;
+const NAMESPACES = [NAMESPACE.journal, current, shadow, revisionLog, history, ...TABLES];
+/** `unchecked` is not among them, since a conversion checks every record. */
+const COPIED_META = [META_KEYS.flushed, META_KEYS.installed, META_KEYS.grants, META_KEYS.untimed];
+const LOG_INTERVAL_MS = 5_000;
+
+/**
+ * Opens the active engine, after converting it if it is old. Fails with `STORE_CORRUPT` or
+ * `STORE_NO_SPACE`, and the old state is then still the active one.
+ */
+export async function openCurrentLayout(
+  engines: EngineSet,
+  options: ConversionOptions,
+): Promise<KvEngine> {
+  const old = await engines.open(options.open);
+  if (!hasLegacyLayout(old)) return old;
+  const { clock, logger = nullLogger, faults = noFaults } = options;
+  const startMs = clock.monotonicMs();
+  options.onBegin?.();
+  logger.info("converting the state to this release's format", { directory: old.location });
+  const engine = await convert(engines, old, options).catch((error: unknown) => {
+    throw isCorruption(error) ? withOldRemedy(old, error) : error;
+  });
+  await faults('convertBeforeSwitch');
+  await engines.switchTo(engine);
+  await faults('convertAfterSwitch');
+  await engines.dropOthers();
+  const seconds = Math.round((clock.monotonicMs() - startMs) / 1_000);
+  logger.info('converted the state: earlier releases no longer open it', { seconds });
+  return engine;
+}
+
+async function convert(
+  engines: EngineSet,
+  old: KvEngine,
+  options: ConversionOptions,
+): Promise<KvEngine> {
+  await old.verified?.();
+  if (old.damage !== undefined) throw old.damage;
+  checkOwner(old, options.clusterId);
+  const state = await readStoredState(old);
+  const needs = new Needs();
+  const translator = new Translator(state);
+  for await (const chunk of recordsOf(old, 'verifying', 0, options)) {
+    for (const entry of chunk) needs.add(entry, translator.add(entry));
+  }
+  translator.finish();
+  await options.onRead?.();
+  await needs.check(old, options.indexBytes);
+  const engine = await engines.create();
+  const writer = new StateWriter(engine, options.tuning);
+  try {
+    await copy(old, state, writer, recordsOf(old, 'writing', needs.readBytes, options), options);
+    await options.faults?.('convertBeforeCheck');
+    // This rebuilds the state hash from the new records, and follows the journal.
+    await openState(engine, options.clusterId, []);
+    return engine;
+  } catch (error) {
+    await writer.bulk.idle();
+    await engines.discard(engine);
+    throw error;
+  }
+}
+
+async function copy(
+  old: KvEngine,
+  state: StoredState,
+  writer: StateWriter,
+  records: AsyncIterable<readonly EngineEntry[]>,
+  { clusterId, faults = noFaults }: ConversionOptions,
+): Promise<void> {
+  const { bulk } = writer;
+  const translator = new Translator(state);
+  for await (const chunk of records) {
+    for (const entry of chunk) {
+      if (entry.key[0] === NAMESPACE.journal) bulk.put(entry.key, entry.value);
+      else writer.add(entry, translator.add(entry));
+    }
+    if (bulk.isDue) await bulk.startWrite();
+    await faults('convertAfterChunk');
+  }
+  await writer.finish(translator, clusterId, (batch, applied) => {
+    putApplied(new RecordWriter(), batch, applied);
+    if (state.retention !== undefined) putRetained(new RecordWriter(), batch, state.retention);
+    for (const key of COPIED_META) {
+      const value = old.getSync(key);
+      if (value !== undefined) batch.put(key, value);
+    }
+  });
+}
+
+/** Reads the state, and logs the progress. `totalBytes` is 0 if it is unknown. */
+async function* recordsOf(
+  old: KvEngine,
+  step: string,
+  totalBytes: number,
+  { clock, logger = nullLogger }: ConversionOptions,
+): AsyncGenerator<readonly EngineEntry[]> {
+  let bytes = 0;
+  let loggedMs = clock.monotonicMs();
+  for (const namespace of NAMESPACES) {
+    for await (const chunk of chunksOf(old.iterate(namespaceBounds(namespace)))) {
+      yield chunk;
+      for (const { key, value } of chunk) bytes += key.length + value.length;
+      if (clock.monotonicMs() - loggedMs < LOG_INTERVAL_MS) continue;
+      loggedMs = clock.monotonicMs();
+      const share = totalBytes > 0 && { percent: Math.floor((100 * bytes) / totalBytes) };
+      logger.info('still converting the state', { step, bytes, ...share });
+    }
+  }
+}
+
+/** This release's salvage does not read the old layouts. */
+function withOldRemedy({ location }: KvEngine, error: ReturnType<typeof storeError>): unknown {
+  const { what = error.message } = error.details;
+  const old = `${String(what)}; it is in the format of keelson 0.9.0 or older`;
+  return storeError(
+    'STORE_CORRUPT',
+    `The store in ${location} is corrupt: ${old}. Nothing was changed. A member with peers ` +
+      'rebuilds its state from them. For a single member, run keelson snapshot salvage of 0.9.0, ' +
+      'and restore that or the latest backup with this release',
+    { cause: error, details: { location, what: old } },
+  );
+}

@@ -1,0 +1,134 @@
+/**
+ * Verifies a snapshot stream of layouts 1 to 4. It has today's framing, and the old records in key
+ * order, with every sweep finished. The reader must not trust them before the final check.
+ */
+import { compareBytes, copyBytes, EMPTY_BYTES, equalBytes } from '../../base/encoding/bytes';
+import type { EngineEntry } from '../engine';
+import type { Revision } from '../kv';
+import {
+  checkedBody,
+  decodeMetaCounter,
+  FIRST_REVISION,
+  META_KEYS,
+  NAMESPACE,
+  SCHEMA_VERSION,
+  type StoredChange,
+} from '../mvcc';
+import {
+  asSnapshotDamage,
+  decodeSnapshotHeader,
+  snapshotDamage,
+  SnapshotStreamParser,
+  type SnapshotHeader,
+} from '../state';
+import { OLD_NAMESPACE } from './records';
+import { TABLES, Translator } from './translator';
+
+const LOCATION = 'a snapshot';
+const { current, revisionLog, history, leaseKey } = OLD_NAMESPACE;
+const NAMESPACES = new Set([NAMESPACE.meta, current, revisionLog, history, leaseKey, ...TABLES]);
+
+/** An old record, and the change that it becomes. */
+export interface LegacyEntry extends EngineEntry {
+  readonly change: StoredChange | undefined;
+}
+
+/** Whether a stream of records is from 0.9.0 or older. Throws for a corrupt or unknown header. */
+export function isLegacySnapshot(header: Uint8Array): boolean {
+  return decodeSnapshotHeader(LOCATION, header).schema < SCHEMA_VERSION;
+}
+
+/** Checks one old snapshot, once. */
+export class LegacySnapshotCheck {
+  /** The header that the records must match. */
+  readonly header: SnapshotHeader;
+  readonly #parser = new SnapshotStreamParser();
+  readonly #counts = new Map<number, number>();
+  #translator: Translator | undefined;
+  #lastKey: Uint8Array = EMPTY_BYTES;
+  #baseRevision = FIRST_REVISION;
+  #isPositionRight = false;
+
+  /** Throws `STORE_CORRUPT` for a corrupt header, and `STORE_INVALID` for another format. */
+  constructor(header: Uint8Array) {
+    this.header = decodeSnapshotHeader(LOCATION, header);
+  }
+
+  /** The offset of the last record read, in bytes after the header. */
+  get offset(): number {
+    return this.#parser.offset;
+  }
+
+  /** How many keys there were so far. */
+  get keys(): number {
+    return this.#translator?.keys ?? 0;
+  }
+
+  /** It needs the meta records, which come first. */
+  get translator(): Translator {
+    const { applied } = this.header;
+    return (this.#translator ??= new Translator({
+      location: LOCATION,
+      applied,
+      // The sender may have dropped the values of the compacted deletes.
+      compactDone: applied.compactRevision,
+      baseRevision: this.#baseRevision,
+      sweeps: [],
+      refuse: snapshotDamage,
+    }));
+  }
+
+  /** Yields views of the records that this piece completes. Pieces may be split anywhere. */
+  *take(piece: Uint8Array): Generator<LegacyEntry> {
+    try {
+      for (const item of this.#parser.take(piece)) {
+        if (item.kind === 'end') this.#checkCounts(item.counts);
+        else yield { key: item.key, value: item.value, change: this.#add(item) };
+      }
+    } catch (error) {
+      throw asSnapshotDamage(error);
+    }
+  }
+
+  /** Checks the next piece, and discards its records. */
+  look(piece: Uint8Array): void {
+    const records = this.take(piece);
+    while (records.next().done !== true) continue;
+  }
+
+  /** Runs the final checks after the last piece. */
+  finish(): void {
+    if (!this.#parser.isAtEnd) throw snapshotDamage('unexpected end of data');
+    if (!this.#isPositionRight) {
+      throw snapshotDamage('the applied position does not match the header');
+    }
+    this.translator.finish();
+  }
+
+  #add(entry: EngineEntry): StoredChange | undefined {
+    const { key, value } = entry;
+    const namespace = key[0] as number;
+    if (!NAMESPACES.has(namespace)) {
+      throw snapshotDamage(`unexpected record in namespace ${namespace}`);
+    }
+    if (compareBytes(this.#lastKey, key) >= 0) throw snapshotDamage('records are not in key order');
+    this.#lastKey = copyBytes(key);
+    this.#counts.set(namespace, (this.#counts.get(namespace) ?? 0) + 1);
+    if (namespace !== NAMESPACE.meta) return this.translator.add(entry);
+    checkedBody(LOCATION, key, value);
+    if (equalBytes(key, META_KEYS.applied)) {
+      this.#isPositionRight = equalBytes(value, this.header.appliedValue);
+    } else if (equalBytes(key, META_KEYS.baseRevision)) {
+      this.#baseRevision = decodeMetaCounter(LOCATION, key, value) as Revision;
+    }
+    return undefined;
+  }
+
+  #checkCounts(sent: ReadonlyMap<number, number>): void {
+    for (const namespace of new Set([...sent.keys(), ...this.#counts.keys()])) {
+      const [count, expected] = [this.#counts.get(namespace) ?? 0, sent.get(namespace) ?? 0];
+      if (count === expected) continue;
+      throw snapshotDamage(`namespace ${namespace} has ${count} records instead of ${expected}`);
+    }
+  }
+}
