@@ -78,12 +78,6 @@ const ENGINE = {
     /** The first pause after a pass that was refused or cut short. */
     retryMs: 60_000,
   },
-  usedTables: {
-    /** A check of a large store takes minutes, and returns to the merged tables this often. */
-    mergedIntervalBytes: 64 * MIB,
-    /** The most spans of reads that are kept. A further read counts for its whole namespace. */
-    spansMax: 512,
-  },
   /** An overlay holds at most two layers, each one batch beyond its limits. */
   overlay: {
     /** A larger batch is worth its own trip to LevelDB's thread. */

@@ -65,20 +65,10 @@ export async function engineConformance<Engine extends KvEngine>(
     snapshot.close();
   });
 
-  await withEngine('ranges: bounds, order, reverse, keys only, chunks', async (t, engine) => {
+  await withEngine('ranges: bounds, order, chunks', async (t, engine) => {
     await put(engine, { a: '1', b: '2', c: '3', d: '4' });
     t.same(Object.keys(await dump(engine, { start: utf8('b'), end: utf8('d') })), ['b', 'c']);
     t.same(await dump(engine, { start: utf8('bb'), end: utf8('bc') }), {});
-    const reversed = await readAll(engine, { start: utf8('b') }, { reverse: true });
-    t.same(
-      reversed.map(({ key }) => fromUtf8(key)),
-      ['d', 'c', 'b'],
-    );
-    const keys = await readAll(engine, FROM_START, { keysOnly: true });
-    t.same(
-      keys.map(({ value }) => value.length),
-      [0, 0, 0, 0],
-    );
     const iterator = engine.iterate(FROM_START);
     t.equal((await iterator.next(3)).length, 3);
     t.equal((await iterator.next(3)).length, 1);

@@ -26,7 +26,7 @@ export interface EngineEntry {
 export interface EngineSnapshot {
   /**
    * Any write or flush may replace the engine's own snapshot with an iterator (S64). It is then
-   * slower, and has no `getSync` or `reverse`.
+   * slower, and has no `getSync`.
    */
   readonly isIteratorBacked: boolean;
   /** The engine shares this thread, and yields in `getMany`. A long read must avoid `getSync`. */
@@ -38,16 +38,6 @@ export interface EngineSnapshot {
 export interface EngineReadOptions {
   /** Read from this snapshot instead of the latest state. */
   readonly snapshot?: EngineSnapshot | undefined;
-}
-
-/** Options of a range scan. */
-export interface EngineIterateOptions extends EngineReadOptions {
-  /** From the last key to the first. */
-  readonly reverse?: boolean;
-  /** Leave the values out: they come as empty byte strings. */
-  readonly keysOnly?: boolean;
-  /** A hint that the keys are probably UTF-8. It affects only speed. */
-  readonly expectsTextKeys?: boolean;
 }
 
 /** Walks a range, in chunks because each call may cross into another thread. */
@@ -125,7 +115,7 @@ export interface KvEngine {
     options?: EngineReadOptions,
   ): Promise<readonly (Uint8Array | undefined)[]>;
   /** Iterates over the state at the time of the call, or over the given snapshot. */
-  iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator;
+  iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator;
   batch(): EngineBatch;
   /** Syncs the writes so far in the background, within 5 s unless the disk stalls (S6). */
   syncSoon?(): void;
@@ -149,16 +139,10 @@ export interface KvEngine {
   /** The least size of a range that is worth a {@link KvEngine.reclaim} now. */
   pieceBytes(): Promise<number>;
   /**
-   * Verifies the engine's files in the background, and fails with `STORE_CORRUPT` on corruption
-   * that reads would miss. Calls `pause` after each piece, and resolves with the bytes read. `used`
-   * covers those that were read or merged since the last such call, which must have ended.
+   * Verifies the engine's files, and fails with `STORE_CORRUPT`. Reads then keep out of the damage.
+   * Calls `pause` after each piece, and resolves with the bytes read.
    */
-  checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number>;
-  /**
-   * Verifies the merged files that the next `used` check would, which frees their space. Resolves
-   * with the size of those that readers still keep on disk.
-   */
-  checkMergedFiles?(): Promise<number>;
+  checkFiles(pause: (bytes: number) => Promise<void>): Promise<number>;
   /**
    * Resolves when the files that a start has left have all passed their check (S72). Meanwhile,
    * `pause` is called after each one that no read is waiting for.
@@ -200,7 +184,7 @@ export function writeAgain(engine: KvEngine, keys: readonly Uint8Array[]): Promi
 export async function readAll(
   engine: KvEngine,
   range: EngineRange,
-  options: EngineIterateOptions = {},
+  options: EngineReadOptions = {},
 ): Promise<EngineEntry[]> {
   const entries: EngineEntry[] = [];
   for await (const chunk of chunksOf(engine.iterate(range, options))) entries.push(...chunk);

@@ -10,7 +10,6 @@ export {
   writeAgain,
   type EngineBatch,
   type EngineEntry,
-  type EngineIterateOptions,
   type EngineWriteOptions,
   type EngineIterator,
   type EngineRange,

@@ -4,12 +4,11 @@
  * would find, and `fork` a copy in O(1).
  */
 import { assert } from '../../base/assert';
-import { compareBytes, copyBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
+import { compareBytes, copyBytes } from '../../base/encoding/bytes';
 import { OrderedMap, type ReadonlyOrderedMap } from '../../base/collections/ordered-map';
 import type {
   EngineBatch,
   EngineEntry,
-  EngineIterateOptions,
   EngineIterator,
   EngineRange,
   EngineReadOptions,
@@ -177,11 +176,10 @@ export class MemoryEngine implements KvEngine {
     return keys.map((key) => pairs.get(key));
   }
 
-  iterate(range: EngineRange, options: EngineIterateOptions = {}): EngineIterator {
+  iterate(range: EngineRange, options: EngineReadOptions = {}): EngineIterator {
     const pairs = options.snapshot === undefined ? this.#pairs.snapshot() : this.#pairsOf(options);
     const { start: from, end: to } = range;
-    const { reverse = false, keysOnly = false } = options;
-    const entries = pairs.entries({ from, to, reverse });
+    const entries = pairs.entries({ from, to });
     let pairsRead = 0;
     return {
       next: async (count) => {
@@ -192,7 +190,7 @@ export class MemoryEngine implements KvEngine {
           const step = entries.next();
           if (step.done === true) break;
           const [key, value] = step.value;
-          chunk.push({ key, value: keysOnly ? EMPTY_BYTES : value });
+          chunk.push({ key, value });
         }
         pairsRead += chunk.length;
         return chunk;

@@ -200,14 +200,14 @@ t.test('a single member starts with a damaged key, and expires no lease (S7)', a
   t.match(await run(kv.get(utf8('a'), { serializable: true })), { keyValue: { version: 1 } });
 });
 
-t.test('a damaged single member goes on checking its tables (S7)', async (t) => {
+t.test('a damaged single member searches its tables for the damage once (S7)', async (t) => {
   const { cluster, engine, own, run } = await setUp('checks', 1);
   failScans(engine, NAMESPACE.current);
   await run(own.list(KEYS));
   const checkFiles = t.captureFn(fail);
   Object.assign(engine, { checkFiles });
   await cluster.simulator.runFor(16_000);
-  t.equal(checkFiles.calls.length, 3);
+  t.equal(checkFiles.calls.length, 1);
   t.same(cluster.failures, []);
 });
 

@@ -8,7 +8,7 @@ import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { startRaftNode } from '../../../runtime/raft-entry';
 import { openStore } from '../../../runtime/store-entry';
-import type { EngineIterateOptions } from '../../../store/engine/engine';
+import type { EngineReadOptions } from '../../../store/engine/engine';
 import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { startKeelson } from '../../../testing';
 
@@ -112,7 +112,7 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
     await first.engine.flush();
     await first.engines.close();
     const { engine } = await put('abdefghyz');
-    const page = (how: EngineIterateOptions): Promise<unknown> =>
+    const page = (how: EngineReadOptions): Promise<unknown> =>
       engine
         .iterate({ start: utf8('a'), end: utf8('zz') }, how)
         .next(4)
@@ -123,12 +123,7 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
     holdAll();
     const ends = [];
     const snapshot = engine.snapshot();
-    for (const how of [
-      {},
-      { keysOnly: true },
-      { reverse: true },
-      { expectsTextKeys: true, snapshot },
-    ]) {
+    for (const how of [{}, { snapshot }]) {
       ends.push(await page(how));
     }
     release();

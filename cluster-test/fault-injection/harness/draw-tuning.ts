@@ -47,7 +47,6 @@ const LOW: Ranges<StoreTuning> = {
     spaceWaitMsMax: [100, 400],
     retryMs: [100, 1_000],
   },
-  usedTables: { mergedIntervalBytes: BYTES, spansMax: FEW },
   overlay: {
     batchBytes: [256, 64 * KIB],
     batchChanges: [4, 128],

@@ -15,7 +15,6 @@ import { DEFAULT_TUNING } from '../../tuning';
 import { ChangeBatch, type Changes } from '../change-batch';
 import type {
   EngineBatch,
-  EngineIterateOptions,
   EngineIterator,
   EngineRange,
   EngineReadOptions,
@@ -31,7 +30,7 @@ import { CacheCoverage, cacheTables } from './read-write/table-cache';
 import type { LevelEngineOptions, OpenedLevel } from './contract';
 import { LevelCursor } from './read-write/cursor';
 import { noNewLog, openError, readError, writeError } from './errors';
-import { UsedTables } from './verification/used-tables';
+import { TableChecks } from './verification/table-checks';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './read-write/control-keys';
 import { pollLogs } from './read-write/poll-logs';
 import { LevelManifest } from './formats/manifest';
@@ -108,7 +107,7 @@ class LevelEngine implements OpenedLevel {
   loggedSequence = 0;
   readonly #database: Database;
   readonly #options: TunedOptions;
-  readonly #usedTables: UsedTables | undefined;
+  readonly #checks: TableChecks | undefined;
   readonly #unverified: UnverifiedTables | undefined;
   readonly #coverage: CacheCoverage;
   readonly #snapshots: LevelSnapshots;
@@ -140,11 +139,11 @@ class LevelEngine implements OpenedLevel {
       maySkipTables: () => this.#coverage.update(),
       iteratorBytes: tuning.level.iteratorBytes,
     });
-    this.#usedTables = files && new UsedTables(files, this.#coverage, options);
+    this.#checks = files && new TableChecks(files, () => this.#isOpen && !this.#coverage.update());
     this.#reads = new LevelReads({
       database,
       snapshots: this.#snapshots,
-      usedTables: this.#usedTables,
+      damaged: this.#checks?.damaged,
       unverified,
       garbage: this.#garbage,
       translate: (error) => readError(this.location, this.#explain(error)),
@@ -159,8 +158,11 @@ class LevelEngine implements OpenedLevel {
       tables: async () => (await files?.tables())?.values() ?? [],
       tableBytes: tableBytesFor(options.quotaBytes ?? 0, tuning.tables),
       space: options.space,
-      releaseMerged: () => this.checkMergedFiles(),
-      checkTables: (range) => this.#usedTables?.checkBeforeMerge(range),
+      checkTables: (range) =>
+        this.#checks?.checkBeforeMerge(range).catch((error: unknown) => {
+          // A closed database may be half removed.
+          if (this.#isOpen) throw error;
+        }),
       iterate: (range) => this.iterate(range),
       flush: (range, onRoom) => this.#flush(range, onRoom),
     };
@@ -185,7 +187,7 @@ class LevelEngine implements OpenedLevel {
   }
 
   get isBehind(): boolean {
-    return this.#database.status === 'open' && this.#pace?.isBehind === true;
+    return this.#isOpen && this.#pace?.isBehind === true;
   }
 
   get isVerifying(): boolean {
@@ -225,7 +227,7 @@ class LevelEngine implements OpenedLevel {
     return this.#reads.getMany(keys, options);
   }
 
-  iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator {
+  iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator {
     return this.#reads.iterate(range, options);
   }
 
@@ -271,7 +273,7 @@ class LevelEngine implements OpenedLevel {
       this.#writesInFlight -= 1;
     }
     // After the write, so that the pause changes no order.
-    if (!isBulk && this.#database.status === 'open') await this.#pace?.after(bytes);
+    if (!isBulk && this.#isOpen) await this.#pace?.after(bytes);
   }
 
   /** LevelDB switches logs in a flush, and by itself when its buffer is about full. */
@@ -303,7 +305,7 @@ class LevelEngine implements OpenedLevel {
   }
 
   async replacedFiles(): Promise<readonly string[]> {
-    return (await this.#usedTables?.replacedFiles()) ?? [];
+    return (await this.#options.files?.deadTables()) ?? [];
   }
 
   pieceBytes(): Promise<number> {
@@ -357,14 +359,11 @@ class LevelEngine implements OpenedLevel {
     return { compacted };
   }
 
-  async checkFiles(pause: (bytes: number) => Promise<void>, scope = 'all'): Promise<number> {
+  async checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    const bytes = (await this.#checks?.checkAll(pause)) ?? 0;
+    // A table that the start has found damaged may be merged by now.
     this.#unverified?.throwIfDamaged();
-    const tables = this.#usedTables;
-    return (await (scope === 'all' ? tables?.checkAll(pause) : tables?.check(pause))) ?? 0;
-  }
-
-  async checkMergedFiles(): Promise<number> {
-    return (await this.#usedTables?.releaseMerged()) ?? 0;
+    return bytes;
   }
 
   async sizeBytes(range?: EngineRange): Promise<number> {
@@ -381,9 +380,13 @@ class LevelEngine implements OpenedLevel {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#database.close(), this.#usedTables?.close()]);
+    await this.#database.close();
     await this.#unverified?.close();
     this.#options.heldPath?.release();
+  }
+
+  get #isOpen(): boolean {
+    return this.#database.status === 'open';
   }
 
   #explain(error: unknown): unknown {

@@ -13,7 +13,8 @@ import { SeededRandom } from '../../../base/ports/random';
 import { openLevelEngine } from './level-engine';
 import { LevelManifest } from './formats/manifest';
 import { levelDirectories, noPause, write } from './test-support';
-import { checksumOfFile, checkTable } from './verification/check-table';
+import { checkTable } from './verification/check-table';
+import { TableChecks } from './verification/table-checks';
 
 const { root, disk, filesIn, open, namesIn } = levelDirectories(t);
 
@@ -37,17 +38,13 @@ t.test('every single flipped bit of a table file is found', async (t) => {
   const table = await readFile(join(root, 'flips', name!));
   const reader = (bytes: Uint8Array) => (offset: number, length: number) =>
     Promise.resolve(bytes.subarray(offset, offset + length));
-  const checksum = await checkTable(reader(table), table.length, noPause);
-  const isUnchanged = async (bytes: Uint8Array): Promise<boolean> =>
-    (await checksumOfFile(reader(bytes), table.length, noPause)) === checksum;
   const check = async (bytes: Uint8Array): Promise<string> => {
-    if (await isUnchanged(bytes)) return 'unchanged';
     return checkTable(reader(bytes), table.length, noPause).then(
       () => 'sound',
       (error: unknown) => (error instanceof RangeError ? 'damaged' : String(error)),
     );
   };
-  t.equal(await check(table), 'unchanged');
+  t.equal(await check(table), 'sound');
   t.ok(table.length > 700 && table.length < 2_000, `${table.length} bytes`);
   const missed: number[] = [];
   let bit = 0;
@@ -116,15 +113,6 @@ t.test('tables of any size pass the check, also during merges', async (t) => {
     return Promise.resolve();
   });
   t.ok(before > 2_000_000 && pieces.length > 5, `${before} bytes in ${pieces.length} pieces`);
-  const files = filesIn('large');
-  for (const table of (await files.tables()).values()) {
-    const fileChecksum = await files.checkTable(table, noPause);
-    let read = 0;
-    await files.checkTable(table, (bytes) => Promise.resolve(void (read += bytes)), {
-      fileChecksum,
-    });
-    t.equal(read, table.size, 'a repeated check reads a table once');
-  }
   let isMerged = false;
   const merge = engine.reclaim({ start: utf8('') }).then(() => (isMerged = true));
   let checks = 0;
@@ -160,7 +148,7 @@ t.test('a corrupt directory is rejected before LevelDB modifies it (S7)', async 
     readFile: (path: string) => disk.readFile(path),
     open: () => Promise.reject(Object.assign(new Error('read'), { code: 'EIO' })),
   } as unknown as Disk;
-  await t.rejects(filesIn('damaged', broken).check(noPause), {
+  await t.rejects(new TableChecks(filesIn('damaged', broken), () => true).checkAll(noPause), {
     code: 'STORE_CORRUPT',
     message: /file MANIFEST-\d+: disk read error/,
   });
@@ -201,39 +189,6 @@ t.test('a flush closes the old log only after LevelDB has deleted it', async (t)
   await engine.close();
 });
 
-t.test('the hint of text keys changes no result, whatever the keys are', async (t) => {
-  const engine = await open('text');
-  const suffixes = [
-    '',
-    '00',
-    '61',
-    '61c3a4',
-    '62efbbbf',
-    '63eda080',
-    '64efbfbd',
-    '65c0',
-    '66',
-    'ff',
-  ];
-  const batch = engine.batch();
-  for (const suffix of suffixes) batch.put(Buffer.from(`10${suffix}`, 'hex'), utf8(suffix));
-  await batch.write();
-  const snapshot = engine.snapshot();
-  await write(engine, [['\x10z', utf8('too late')]]);
-  for (const [from, suffix] of suffixes.entries()) {
-    const range = { start: Buffer.from(`10${suffix}`, 'hex'), end: Uint8Array.of(0x11) };
-    const iterator = engine.iterate(range, { snapshot, expectsTextKeys: true });
-    const found = [];
-    for (let chunk = await iterator.next(2); chunk.length > 0; chunk = await iterator.next(2)) {
-      found.push(...chunk.map(({ key }) => Buffer.from(key).toString('hex', 1)));
-    }
-    await iterator.close();
-    t.strictSame(found, suffixes.slice(from));
-  }
-  snapshot.close();
-  await engine.close();
-});
-
 t.test('a larger quota makes larger tables, up to a limit', async (t) => {
   const value = new SeededRandom('large').bytes(100_000);
   const pairs = Array.from({ length: 90 }, (_, i) => [`key ${i}`, value] as const);
@@ -244,8 +199,8 @@ t.test('a larger quota makes larger tables, up to a limit', async (t) => {
     await write(engine, pairs);
     await write(engine, pairs.slice(0, 1));
     await engine.reclaim({ start: utf8('key') });
+    t.ok((await engine.checkFiles(noPause)) > 9_000_000);
     await engine.close();
-    t.ok((await files.check(noPause)) > 9_000_000);
     return [...(await files.tables()).values()].filter(({ size }) => size > value.length).length;
   };
   t.equal(await tablesAt(undefined), 9);

@@ -1,18 +1,16 @@
 /**
  * Reads LevelDB's files directly. Its reads and merges skip the table checksums, and classic-level
  * has no option to enable them. All tables are therefore verified at a start, before their data is
- * trusted (S72), and again by the scrubber. Those in use are verified far more often.
+ * trusted (S72), and again by the scrubber.
  *
  * It also syncs what LevelDB does not, and changes files for `recovery/recover-files.ts` (S3).
  */
-import { join } from 'node:path';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
-import { linkToScratch } from '../../../base/files/durable';
 import type { Disk, DiskFile } from '../../../base/ports/disk';
 import { damagedState, type StoreError } from '../../errors';
 import { LevelManifest, type LevelTable } from './formats/manifest';
 import { LevelRecordReader, RECORDS_READ_BYTES, type LevelRecord } from './formats/records';
-import { checksumOfFile, checkTable, PIECE_BYTES, type ReadAt } from './verification/check-table';
+import { checkTable, PIECE_BYTES, type ReadAt } from './verification/check-table';
 
 /** The location of a LevelDB directory. */
 export interface LevelFilesOptions {
@@ -21,14 +19,6 @@ export interface LevelFilesOptions {
   readonly directory: string;
   /** The real path, for messages. */
   readonly location: string;
-}
-
-/** What earlier work on a table has left. */
-export interface KnownTable {
-  /** Read instead of the file by that name, and closed. */
-  readonly opened?: DiskFile | undefined;
-  /** The result of its last check. */
-  readonly fileChecksum?: number | undefined;
 }
 
 /** The files of one LevelDB directory, which need not exist yet. */
@@ -52,30 +42,6 @@ export class LevelFiles {
   }
 
   /**
-   * Verifies all live tables, and fails with `STORE_CORRUPT` on a mismatch. Tables are immutable,
-   * so LevelDB may be running. Calls `pause` after each piece, and resolves with the bytes read.
-   */
-  async check(
-    pause: (bytes: number) => Promise<void>,
-    onFailed?: (table: LevelTable, error: unknown) => Promise<void>,
-  ): Promise<number> {
-    let bytes = 0;
-    for (const table of (await this.tables()).values()) {
-      await this.checkTable(table, pause).catch(async (error: unknown) => {
-        await onFailed?.(table, error);
-        throw error;
-      });
-      bytes += table.size;
-    }
-    return bytes;
-  }
-
-  /** Opens a table, which keeps it readable after LevelDB deletes it. */
-  openTable(table: LevelTable): Promise<DiskFile> {
-    return this.#options.disk.open(this.pathOf(nameOf(table)), { create: false, neverWaits: true });
-  }
-
-  /**
    * Keeps files open during `work`, as far as descriptors allow. LevelDB deletes files under the
    * lock that reads take. The blocks of an open file are freed only when it is closed.
    */
@@ -90,33 +56,20 @@ export class LevelFiles {
     }
   }
 
-  /** Whether so many more files can be open at once. */
-  async canOpen(count: number): Promise<boolean> {
-    const open = (): Promise<DiskFile> =>
-      this.#options.disk.open(this.pathOf('CURRENT'), { create: false, neverWaits: true });
-    const opened = await Promise.allSettled(Array.from({ length: count }, open));
-    for (const each of opened) if (each.status === 'fulfilled') await each.value.close();
-    return opened.every(({ status }) => status === 'fulfilled');
-  }
-
-  /** Checks one table. Resolves with the checksum of its file, or undefined if that is gone. */
+  /** Checks one table, calling `pause` after each piece. False if its file is gone. */
   async checkTable(
     table: Pick<LevelTable, 'number' | 'size'>,
     pause: (bytes: number) => Promise<void>,
-    { opened, fileChecksum }: KnownTable = {},
-  ): Promise<number | undefined> {
+  ): Promise<boolean> {
     const buffer = this.#spare ?? new Uint8Array(PIECE_BYTES);
     this.#spare = undefined;
-    const check = async (file: DiskFile): Promise<number> => {
+    const isChecked = await this.#read(nameOf(table), async (file) => {
       const readAt: ReadAt = (offset, length) => file.readAt(offset, length, buffer);
-      const isUnchanged =
-        fileChecksum !== undefined &&
-        fileChecksum === (await checksumOfFile(readAt, table.size, pause));
-      return isUnchanged ? fileChecksum : checkTable(readAt, table.size, pause);
-    };
-    const checksum = await this.#read(nameOf(table), check, opened);
+      await checkTable(readAt, table.size, pause);
+      return true;
+    });
     this.#spare = buffer;
-    return checksum;
+    return isChecked === true;
   }
 
   /** The live tables. While LevelDB stays open, reuse `manifest` to read only what is new. */
@@ -195,16 +148,6 @@ export class LevelFiles {
     }
   }
 
-  /** Gives a file a second name in a folder. A power cut may lose it. */
-  async linkInto(folder: string, name: string): Promise<void> {
-    const { disk, directory, location } = this.#options;
-    const heldPath = disk.pin?.(directory);
-    const path = heldPath?.path ?? location;
-    await linkToScratch(join(path, name), join(path, folder, name)).finally(() =>
-      heldPath?.release(),
-    );
-  }
-
   /** Removes files durably. */
   async remove(names: readonly string[]): Promise<void> {
     for (const name of names) await this.discard(name);
@@ -239,10 +182,6 @@ export class LevelFiles {
     return this.#options.disk.list(this.#options.directory);
   }
 
-  freeBytes(): Promise<number> {
-    return this.#options.disk.freeBytes(this.#options.directory);
-  }
-
   async hasTables(): Promise<boolean> {
     return (await this.names()).some((name) => name.endsWith('.ldb'));
   }
@@ -260,14 +199,10 @@ export class LevelFiles {
   }
 
   /** Ignores a missing file: it was merged away, or LevelDB will report it when it opens. */
-  async #read<T>(
-    name: string,
-    read: (file: DiskFile) => Promise<T>,
-    opened?: DiskFile,
-  ): Promise<T | undefined> {
-    let file = opened;
+  async #read<T>(name: string, read: (file: DiskFile) => Promise<T>): Promise<T | undefined> {
+    let file: DiskFile | undefined;
     try {
-      file ??= await this.#open(name);
+      file = await this.#open(name);
       return await read(file);
     } catch (error) {
       if (codeOf(error) === 'ENOENT') return undefined;

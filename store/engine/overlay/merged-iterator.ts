@@ -1,26 +1,21 @@
 /** An iterator of the base engine, with the overlay's changes merged in. */
-import { compareBytes, copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
-import type { EngineEntry, EngineIterateOptions, EngineIterator } from '../engine';
+import { compareBytes, copyBytes } from '../../../base/encoding/bytes';
+import type { EngineEntry, EngineIterator } from '../engine';
 import type { Version } from './layer';
 
 /** Merges two sorted sequences. For a key in both, the change wins. */
 export class MergedIterator implements EngineIterator {
   readonly #base: EngineIterator;
-  /** Sorted against the direction of the walk: the next one is the last. */
+  /** In descending order: the next one is the last. */
   readonly #changes: Version[];
-  readonly #direction: 1 | -1;
-  readonly #keysOnly: boolean;
   #chunk: readonly EngineEntry[] = [];
   #at = 0;
   #isBaseAtEnd = false;
 
   /** `changes` has at most one change per key, all within the range of `base`. */
-  constructor(base: EngineIterator, changes: readonly Version[], options: EngineIterateOptions) {
-    const direction = options.reverse === true ? -1 : 1;
+  constructor(base: EngineIterator, changes: readonly Version[]) {
     this.#base = base;
-    this.#changes = changes.toSorted((a, b) => (a.id < b.id ? direction : -direction));
-    this.#direction = direction;
-    this.#keysOnly = options.keysOnly === true;
+    this.#changes = changes.toSorted((a, b) => (a.id < b.id ? 1 : -1));
   }
 
   async next(count: number): Promise<readonly EngineEntry[]> {
@@ -46,7 +41,7 @@ export class MergedIterator implements EngineIterator {
     while (entries.length < count) {
       const entry = this.#chunk[this.#at];
       const change = this.#changes.at(-1);
-      if (entry !== undefined && (change === undefined || this.#precedes(entry, change))) {
+      if (entry !== undefined && (change === undefined || precedes(entry, change))) {
         entries.push(entry);
         this.#at += 1;
         continue;
@@ -56,12 +51,12 @@ export class MergedIterator implements EngineIterator {
       const { key, value } = change;
       if (entry !== undefined && compareBytes(entry.key, key) === 0) this.#at += 1;
       if (value === undefined) continue;
-      entries.push({ key: copyBytes(key), value: this.#keysOnly ? EMPTY_BYTES : copyBytes(value) });
+      entries.push({ key: copyBytes(key), value: copyBytes(value) });
     }
     return entries;
   }
+}
 
-  #precedes(entry: EngineEntry, change: Version): boolean {
-    return this.#direction * compareBytes(entry.key, change.key) < 0;
-  }
+function precedes(entry: EngineEntry, change: Version): boolean {
+  return compareBytes(entry.key, change.key) < 0;
 }

@@ -28,7 +28,6 @@ import {
 } from '../change-batch';
 import type {
   EngineBatch,
-  EngineIterateOptions,
   EngineIterator,
   EngineRange,
   EngineReadOptions,
@@ -134,13 +133,13 @@ export class OverlayEngine implements KvEngine {
     return changes.map((change, at) => (change === undefined ? values[at] : valueOf(change)));
   }
 
-  iterate(range: EngineRange, options: EngineIterateOptions = {}): EngineIterator {
+  iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator {
     const { layers, sequence, base } = this.#momentOf(options);
-    const iterator = this.base.iterate(range, { ...options, snapshot: base?.snapshot });
+    const iterator = this.base.iterate(range, { snapshot: base?.snapshot });
     const oldestFirst = layers.toReversed().flatMap((layer) => layer.findAll(range, sequence));
     if (oldestFirst.length === 0) return iterator;
     const newest = new Map(oldestFirst.map((change) => [change.id, change]));
-    return new MergedIterator(iterator, [...newest.values()], options);
+    return new MergedIterator(iterator, [...newest.values()]);
   }
 
   batch(): EngineBatch {
@@ -182,12 +181,8 @@ export class OverlayEngine implements KvEngine {
     return this.base.pieceBytes();
   }
 
-  checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number> {
-    return this.base.checkFiles(pause, scope);
-  }
-
-  async checkMergedFiles(): Promise<number> {
-    return (await this.base.checkMergedFiles?.()) ?? 0;
+  checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return this.base.checkFiles(pause);
   }
 
   async verified(pause?: (bytes: number) => Promise<void>): Promise<void> {

@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { SeededRandom } from '../../../base/ports/random';
 import { DEFAULT_TUNING } from '../../tuning';
 import { engineConformance } from '../conformance';
-import { readAll, type EngineIterateOptions, type EngineSnapshot, type KvEngine } from '../engine';
+import { readAll, type EngineReadOptions, type EngineSnapshot, type KvEngine } from '../engine';
 import { MemoryEngine } from '../memory-engine';
 import { MemoryEngineSet } from '../memory-engine-set';
 import { OverlayEngine } from './overlay-engine';
@@ -36,7 +36,7 @@ async function put(engine: KvEngine, key: string, value: string, sync = false) {
   if (sync || batch.tryWrite?.() !== true) await batch.write({ sync });
 }
 
-async function pairs(engine: KvEngine, options: EngineIterateOptions = {}) {
+async function pairs(engine: KvEngine, options: EngineReadOptions = {}) {
   const entries = await readAll(engine, ALL, options);
   return entries.map(({ key, value }) => [fromUtf8(key), fromUtf8(value)]);
 }
@@ -219,15 +219,14 @@ t.test('S8 reads and snapshots match a model, and the base holds a prefix', asyn
     if (snapshots.length > 4) snapshots.splice(random.below(4), 1)[0]!.snapshot!.close();
     for (const each of [...snapshots, { snapshot: undefined, expected }]) {
       const [start, end] = [anyKey(), anyKey()].sort() as [string, string];
-      const reverse = random.below(2) === 0;
       const range = { start: utf8(start), end: utf8(end) };
-      const iterator = engine.iterate(range, { snapshot: each.snapshot, reverse });
+      const iterator = engine.iterate(range, { snapshot: each.snapshot });
       const found: string[][] = [];
       for (let chunk; (chunk = await iterator.next(1 + random.below(3))).length > 0;) {
         found.push(...chunk.map(({ key, value }) => [fromUtf8(key), fromUtf8(value)]));
       }
       const inRange = each.expected.filter(([key]) => key! >= start && key! < end);
-      check(round, found, reverse ? inRange.reverse() : inRange);
+      check(round, found, inRange);
       const value = engine.getSync(utf8(start), each);
       const pair = each.expected.find(([key]) => key === start);
       check(round, value && fromUtf8(value), pair?.[1]);

@@ -18,8 +18,6 @@ export interface CheckOptions {
   readonly onCorruption: (error: StoreError) => void;
 }
 
-/** About 4 % of a core while a pass runs. */
-const TABLE_BYTES_PER_SECOND = 32 * 1024 * 1024;
 /** 2 GiB take 9 minutes at least: their files are read, and then the records. */
 const SCRUB_BYTES_PER_SECOND = 8 * 1024 * 1024;
 /** A minimum rate, because a scrub holds a snapshot that pins all data deleted meanwhile. */
@@ -37,23 +35,16 @@ export function verificationJob({ state }: Pick<CheckOptions, 'state'>): Job {
   };
 }
 
-/** Verifies the files in use, which bounds how long a corrupt table can affect responses. */
-export function tableCheckJob(options: CheckOptions): Job {
-  const { state, logger } = options;
+/** Scrubs a corrupt state once, since a further read of a bad block may end the process. */
+export function damageSearchJob(options: CheckOptions, isDamaged: () => boolean): Job {
+  let isDone = false;
   return {
+    isDue: () => !isDone && isDamaged(),
     step: async ({ pause, signal }) => {
-      try {
-        await state.current.checks.usedFiles((bytes) =>
-          pause((1_000 * bytes) / TABLE_BYTES_PER_SECOND, bytes),
-        );
-      } catch (error) {
-        if (signal.aborted) return;
-        if (error instanceof Error && 'syscall' in error) {
-          logger.warn('cannot verify table files', { cause: error.message });
-          return;
-        }
-        reportCorruption(error, options);
-      }
+      await options.state.current.checks
+        .scrub((bytes) => pause(0, bytes), signal)
+        .catch((error: unknown) => endScrub(error, options));
+      isDone = true;
     },
   };
 }

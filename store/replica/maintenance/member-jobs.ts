@@ -10,9 +10,9 @@ import { AlarmCompactor } from './alarm-compactor';
 import { AlarmKeeper } from './alarm-keeper';
 import type { ReplicaState } from '../replica-state';
 import {
+  damageSearchJob,
   receivedCheckJob,
   scrubJob,
-  tableCheckJob,
   verificationJob,
   type CheckOptions,
 } from './check-jobs';
@@ -72,6 +72,7 @@ export function addMemberJobs(
   damage.onAlarm = () => comparison.markCorrupt();
   // Before the first write, if the start has found damage.
   damage.review();
+  const checks = { ...options, onCorruption, onWhole };
   scheduler.add({
     ...new SpaceKeeper({ ...options, alarms }).jobs(),
     alarmCompaction: new AlarmCompactor({ ...options, alarms: automatic }),
@@ -82,9 +83,9 @@ export function addMemberJobs(
     verification: verificationJob(options),
     idleFlush: idleFlushJob(state),
     backlog: backlogJob(state, options.commitIndex),
-    tableCheck: tableCheckJob({ ...options, onCorruption }),
-    receivedCheck: receivedCheckJob({ ...options, onCorruption }),
-    scrub: scrubJob({ ...options, onCorruption, onWhole }),
+    damageSearch: damageSearchJob(checks, () => damage.found !== undefined),
+    receivedCheck: receivedCheckJob(checks),
+    scrub: scrubJob(checks),
   });
   return { comparison };
 }

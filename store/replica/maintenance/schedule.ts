@@ -15,7 +15,7 @@ export type JobName =
   | 'backlog'
   | 'storedIndex'
   | 'idleFlush'
-  | 'tableCheck'
+  | 'damageSearch'
   | 'receivedCheck'
   | 'scrub';
 
@@ -59,9 +59,8 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   backlog: { delayMs: 0 },
   storedIndex: { delayMs: 0, waitsFor: ['backlog'] },
   idleFlush: { delayMs: SECOND_MS },
-  // The periodic checks wait for nothing: their periods bound how long corruption is served (S7).
-  // After a bad record, the table check still has to find the block, whose reads then fail.
-  tableCheck: { delayMs: 5 * SECOND_MS, retryMs: 5 * SECOND_MS, runsWhenDamaged: true },
+  // After a bad record, it finds the bad blocks, which reads then keep out of (S7).
+  damageSearch: { delayMs: 0, retryMs: 5 * SECOND_MS, runsWhenDamaged: true },
   receivedCheck: { delayMs: SECOND_MS, retryMs: 10 * SECOND_MS, waitsFor: ['backlog'] },
   // The first comes soon, since the check at open skips flushed data.
   scrub: { delayMs: 60 * MINUTE_MS, firstMs: 10 * SECOND_MS, retryMs: 5 * MINUTE_MS, jitter: 0.25 },

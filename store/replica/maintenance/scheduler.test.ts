@@ -25,7 +25,7 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     backlog: { ms: 0 },
     countIndex: { ms: 100, waitsFor: 'backlog' },
     idleFlush: { ms: 1_000 },
-    tableCheck: { ms: 5_000, retryMs: 5_000 },
+    damageSearch: { ms: 0, retryMs: 5_000 },
     receivedCheck: { ms: 1_000, retryMs: 10_000, waitsFor: 'backlog' },
     // With half of the jitter.
     scrub: { ms: 11_250, nextMs: 4_050_000, retryMs: 337_500 },
@@ -185,6 +185,14 @@ t.test('a stop leaves no timer, and nothing starts after it', async (t) => {
   t.equal(nextMs(), Infinity);
   t.same(
     NAMES.filter((name) => jobs[name].steps > 0),
-    ['verification', 'quotaReclaim', 'sweepReclaim', 'compaction', 'erasure', 'backlog'],
+    [
+      'verification',
+      'quotaReclaim',
+      'sweepReclaim',
+      'compaction',
+      'erasure',
+      'backlog',
+      'damageSearch',
+    ],
   );
 });

@@ -7,12 +7,11 @@
  * memory table that cannot be written, and a log that cannot be synced. So during a manual merge no
  * flush begins, and the engine syncs the log itself.
  *
- * Bulk writes can still fill the buffer, of which LevelDB then makes a table. Stopping them for the
- * rest of each merge would stall a member for seconds, so they wait only if that table might fail.
+ * Bulk writes could still fill the buffer, of which LevelDB would make a table. No check of the
+ * disk can promise that this succeeds, so they wait for the rest of the merge.
  */
 import { mark } from '../../../../base/mark';
 import type { TunedOptions } from '../settings';
-import { hasRoomForTable } from '../space/table-room';
 import { EMPTY_RANGE_KEY } from './control-keys';
 
 /** LevelDB's allocator may leave a quarter of each block unused, and begins with a whole one. */
@@ -69,14 +68,12 @@ export class Compactions {
    */
   admit(bytes: number): Promise<void> | undefined {
     if (this.#roomBytes === undefined) return undefined;
-    if (this.#roomBytes < 0) return this.#waitIfShort();
+    if (this.#roomBytes < 0) {
+      mark('buffer full during a merge');
+      return this.blocker;
+    }
     this.#roomBytes -= bytes;
     return undefined;
-  }
-
-  async #waitIfShort(): Promise<void> {
-    mark('buffer full during a merge');
-    if (!(await hasRoomForTable(this.#options))) await this.blocker;
   }
 
   #blockUntil(ended: Promise<void>): void {

@@ -1,7 +1,7 @@
 /** Serves any number of reads from one LevelDB iterator, by seeking whenever the reader changes. */
 import type { Iterator, Level } from 'level';
 import { Serial } from '../../../../base/async/serial';
-import { EMPTY_BYTES, keyAfter } from '../../../../base/encoding/bytes';
+import { keyAfter } from '../../../../base/encoding/bytes';
 import type { EngineEntry, EngineIterator, EngineRange } from '../../engine';
 import { END_KEY } from './control-keys';
 
@@ -38,14 +38,14 @@ export class LevelCursor {
     });
   }
 
-  iterate({ start, end = END_KEY }: EngineRange, keysOnly: boolean): EngineIterator {
+  iterate({ start, end = END_KEY }: EngineRange): EngineIterator {
     let from: Uint8Array | undefined = start;
     const next = async (count: number): Promise<readonly EngineEntry[]> => {
       if (from === undefined) return [];
       const entries = await this.#read(from, end, count);
       from = this.#position;
       if (from === undefined || this.#maySkipTables()) await this.#checkBlocks();
-      return keysOnly ? entries.map(({ key }) => ({ key, value: EMPTY_BYTES })) : entries;
+      return entries;
     };
     return { next: (count) => this.#serial.run(() => next(count)), close: () => Promise.resolve() };
   }

@@ -1,14 +1,8 @@
-/** The reads of a LevelDB engine, which keep track of the tables that they use. */
+/** The reads of a LevelDB engine, which keep out of damaged and unverified tables. */
 import { assert } from '../../../../base/assert';
-import type {
-  EngineEntry,
-  EngineIterateOptions,
-  EngineIterator,
-  EngineRange,
-  EngineReadOptions,
-} from '../../engine';
+import type { EngineEntry, EngineIterator, EngineRange, EngineReadOptions } from '../../engine';
 import { iterateAdmitted, readAdmitted, readAdmittedSync } from '../verification/admitted-reads';
-import type { UsedTables } from '../verification/used-tables';
+import type { DamagedKeys } from '../verification/damaged-keys';
 import type { LevelSnapshots } from './snapshots';
 import type { UnverifiedTables } from '../verification/unverified-tables';
 import type { NativeGarbage } from './native-garbage';
@@ -17,7 +11,7 @@ import type { NativeGarbage } from './native-garbage';
 export interface ReadParts {
   readonly database: { getSync(key: Uint8Array): Uint8Array | undefined };
   readonly snapshots: LevelSnapshots;
-  readonly usedTables: UsedTables | undefined;
+  readonly damaged: DamagedKeys | undefined;
   readonly unverified: UnverifiedTables | undefined;
   readonly garbage: NativeGarbage;
   /** What to throw for an error of LevelDB. */
@@ -33,7 +27,7 @@ export class LevelReads {
   }
 
   getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
-    this.#parts.usedTables?.recordRead(key, key);
+    this.#parts.damaged?.rejectGet(key);
     const read = (): Uint8Array | undefined =>
       options.snapshot === undefined
         ? this.#parts.database.getSync(key)
@@ -47,40 +41,35 @@ export class LevelReads {
     options: EngineReadOptions = {},
   ): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
+    for (const key of keys) this.#parts.damaged?.rejectGet(key);
     try {
       const pending = this.#pending;
-      const values = await (pending
+      return await (pending
         ? this.#parts.snapshots.hold(options.snapshot, (each) =>
             readAdmitted(pending, keys, () => each.getMany(keys)),
           )
         : this.#parts.snapshots.read(options.snapshot, (each) => each.getMany(keys)));
-      for (const key of keys) this.#parts.usedTables?.recordRead(key, key);
-      return values;
     } catch (error) {
       throw this.#parts.translate(error);
     }
   }
 
-  iterate(range: EngineRange, options: EngineIterateOptions = {}): EngineIterator {
-    const { reverse = false, snapshot } = options;
-    // Falling back from text keys reads the snapshot again.
-    const wanted = snapshot === undefined ? { ...options, expectsTextKeys: false } : options;
+  iterate(range: EngineRange, { snapshot }: EngineReadOptions = {}): EngineIterator {
     const native = this.#unlessClosed(() =>
-      this.#parts.snapshots.read(snapshot, (each) => each.iterate(range, wanted)),
+      this.#parts.snapshots.read(snapshot, (each) => each.iterate(range)),
     );
     const pending = this.#pending;
-    const next = pending ? iterateAdmitted(pending, native, range, reverse) : native;
+    const next = pending ? iterateAdmitted(pending, native, range) : native;
     let position = range.start;
     /** The iterator keeps a native copy of its last chunk. */
     let lastChunk: readonly EngineEntry[] = [];
     return {
       next: async (count) => {
         assert(count >= 1, 'an iterator is asked for at least one pair', { count });
+        this.#parts.damaged?.rejectScan(position);
         try {
           const entries = await next.next(count);
-          const last = reverse ? undefined : entries.at(-1)?.key;
-          this.#parts.usedTables?.recordRead(position, last ?? range.end);
-          position = last ?? position;
+          position = entries.at(-1)?.key ?? position;
           lastChunk = entries;
           return entries;
         } catch (error) {

@@ -71,18 +71,18 @@ t.test('concurrent readers of an iterator-backed snapshot see its state', async 
   const read = () =>
     Promise.all([
       ...ranges.map((range) => readAll(engine, range, { snapshot })),
-      readAll(engine, { start: keys[3]!, end: keys[9] }, { snapshot, keysOnly: true }),
+      readAll(engine, { start: keys[3]!, end: keys[9] }, { snapshot }),
       engine.getMany([keys[5]!, keyAfter(keys[5]!), utf8('z'), keys[2]!], { snapshot }),
     ]).then((results) => JSON.stringify(results));
   const before = await read();
   const lastTwo = { start: keys.at(-2)!, end: utf8('l') };
-  const asText = engine.iterate(lastTwo, { snapshot, expectsTextKeys: true });
+  const begun = engine.iterate(lastTwo, { snapshot });
   await put(engine, [...keys, utf8('z')], utf8('new'));
   await engine.reclaim(ALL);
   t.ok(snapshot.isIteratorBacked);
   t.equal(await read(), before);
   t.same(
-    (await asText.next(9)).map(({ value }) => fromUtf8(value)),
+    (await begun.next(9)).map(({ value }) => fromUtf8(value)),
     ['old', 'old'],
   );
   await engine.close();

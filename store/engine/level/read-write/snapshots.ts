@@ -9,14 +9,9 @@
 import type { Level } from 'level';
 import { assert } from '../../../../base/assert';
 import { mark } from '../../../../base/mark';
-import type {
-  EngineIterateOptions,
-  EngineIterator,
-  EngineRange,
-  EngineSnapshot,
-} from '../../engine';
+import type { EngineIterator, EngineRange, EngineSnapshot } from '../../engine';
 import { LevelCursor } from './cursor';
-import { iterateEntries, iterateKeys, iterateTextKeyed } from './iterators';
+import { WholeChunks } from './whole-chunks';
 
 type Database = Level<Uint8Array, Uint8Array>;
 type Values = readonly (Uint8Array | undefined)[];
@@ -61,18 +56,11 @@ export class LevelSnapshot implements EngineSnapshot {
     return this.#cursor?.getMany(keys) ?? this.#database.getMany([...keys], this.#getOptions);
   }
 
-  iterate(range: EngineRange, options: EngineIterateOptions): EngineIterator {
+  iterate(range: EngineRange): EngineIterator {
     assert(!this.#isClosed, 'a closed snapshot is not read');
-    const { reverse = false, keysOnly = false, expectsTextKeys = false } = options;
-    if (this.#cursor !== undefined) {
-      assert(!reverse, 'an iterator-backed snapshot is read forward');
-      return this.#cursor.iterate(range, keysOnly);
-    }
+    if (this.#cursor !== undefined) return this.#cursor.iterate(range);
     const { maySkipTables } = this.#options;
-    const all = { reverse, maySkipTables, ...this.#iteratorOptions() };
-    if (keysOnly) return iterateKeys(this.#database, range, all);
-    if (reverse || !expectsTextKeys) return iterateEntries(this.#database, range, all);
-    return iterateTextKeyed(this.#database, range, all, (rest) => this.iterate(rest, {}));
+    return new WholeChunks(this.#database, range, this.#iteratorOptions(), maySkipTables);
   }
 
   /** Resolves when LevelDB has forgotten the snapshot. */

@@ -1,55 +1,42 @@
 /**
  * Reads a LevelDB iterator so that no chunk lacks a key. LevelDB skips a table that it cannot open
- * and remembers the error, but the binding reports it only when the iterator ends. So before a
- * chunk is returned, the iterator seeks to the end of its range, and later back.
+ * and remembers the error, but the binding reports it only when the iterator ends. A lack of
+ * descriptors would then pass for corruption. So before a chunk is returned, the iterator seeks to
+ * the end of its range, and later back.
  */
+import type { Iterator, Level } from 'level';
 import { compareBytes } from '../../../../base/encoding/bytes';
 import { mark } from '../../../../base/mark';
-import type { EngineRange } from '../../engine';
+import type { EngineEntry, EngineIterator, EngineRange } from '../../engine';
 import { END_KEY } from './control-keys';
 
-/** An iterator of `level`. */
-export interface LevelIterator<Item> {
-  nextv(count: number): Promise<Item[]>;
-  seek(target: Uint8Array, options: object): void;
-  close(): Promise<void>;
-}
-
-/** How a range is read. */
-export interface ScanOptions {
-  readonly reverse: boolean;
-  /** False while LevelDB needs to open no table, which saves the seeks. */
-  readonly maySkipTables: () => boolean;
-}
-
-const AS_BYTES = { keyEncoding: 'view' };
+type Database = Level<Uint8Array, Uint8Array>;
 
 /** The chunks of one iterator. Each is whole, or fails. */
-export class WholeChunks<Item> {
-  readonly #iterator: LevelIterator<Item>;
-  readonly #range: EngineRange;
-  readonly #options: ScanOptions;
-  readonly #keyOf: (item: Item) => Uint8Array;
+export class WholeChunks implements EngineIterator {
+  readonly #iterator: Iterator<Database, Uint8Array, Uint8Array>;
+  readonly #end: Uint8Array;
+  readonly #maySkipTables: () => boolean;
   /** The last key returned, if the iterator has moved on from it. */
   #resumeAt: Uint8Array | undefined;
   #reading: Promise<unknown> | undefined;
 
+  /** `maySkipTables` is false while LevelDB needs to open no table, which saves the seeks. */
   constructor(
-    iterator: LevelIterator<Item>,
-    range: EngineRange,
-    options: ScanOptions,
-    keyOf: (item: Item) => Uint8Array,
+    database: Database,
+    { start, end }: EngineRange,
+    options: object,
+    maySkipTables: () => boolean,
   ) {
-    this.#iterator = iterator;
-    this.#range = range;
-    this.#options = options;
-    this.#keyOf = keyOf;
+    this.#iterator = database.iterator({ ...options, gte: start, ...(end && { lt: end }) });
+    this.#end = end ?? END_KEY;
+    this.#maySkipTables = maySkipTables;
   }
 
-  async next(count: number): Promise<Item[]> {
+  async next(count: number): Promise<readonly EngineEntry[]> {
     const reading = (this.#reading = this.#next(count));
     try {
-      return await reading;
+      return (await reading).map(([key, value]) => ({ key, value }));
     } finally {
       this.#reading = undefined;
     }
@@ -61,35 +48,32 @@ export class WholeChunks<Item> {
     return this.#reading?.then(close, close) ?? close();
   }
 
-  async #next(count: number): Promise<Item[]> {
+  async #next(count: number): Promise<[Uint8Array, Uint8Array][]> {
     const iterator = this.#iterator;
     if (this.#resumeAt !== undefined) {
       // Not to the key after it: a seek skips tombstones on this thread.
-      iterator.seek(this.#resumeAt, AS_BYTES);
+      iterator.seek(this.#resumeAt);
       this.#resumeAt = undefined;
       await iterator.nextv(1);
     }
-    const items = await iterator.nextv(count);
-    const last = items.at(-1);
-    if (last === undefined || !this.#options.maySkipTables()) return items;
+    const pairs = await iterator.nextv(count);
+    const lastKey = pairs.at(-1)?.[0];
+    if (lastKey === undefined || !this.#maySkipTables()) return pairs;
     // A short chunk has usually reached the end, which the binding then knows without a read.
-    if (items.length < count && (await iterator.nextv(1)).length === 0) return items;
-    const lastKey = this.#keyOf(last);
-    iterator.seek(this.#nearEnd(lastKey), AS_BYTES);
+    if (pairs.length < count && (await iterator.nextv(1)).length === 0) return pairs;
+    iterator.seek(this.#nearEnd(lastKey));
     while ((await iterator.nextv(count + 1)).length > 0);
     mark('chunk checked for skipped tables');
     this.#resumeAt = lastKey;
-    return items;
+    return pairs;
   }
 
   /**
    * A key to seek near the range's end. For one outside, the binding walks back from the last key.
    */
   #nearEnd(lastKey: Uint8Array): Uint8Array {
-    const { start, end = END_KEY } = this.#range;
-    if (this.#options.reverse) return start;
-    const head = end.subarray(0, -1);
-    const tail = end.at(-1) ?? 0;
+    const head = this.#end.subarray(0, -1);
+    const tail = this.#end.at(-1) ?? 0;
     const target = tail === 0 ? head : Buffer.concat([head, Buffer.of(tail - 1), END_KEY]);
     return compareBytes(target, lastKey) > 0 ? target : lastKey;
   }

@@ -10,7 +10,6 @@ import type { LevelTable } from '../formats/manifest';
 import { UnverifiedLinks } from '../verification/unverified-links';
 import { logVerification } from '../verification/log-progress';
 import { recoverLevelFiles } from './recover-files';
-import { removeReplaced } from '../space/replaced-tables';
 import { splitKeys } from './split-keys';
 import { UnverifiedTables } from '../verification/unverified-tables';
 
@@ -57,7 +56,6 @@ export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepar
   if (files) {
     await files.makeDirectory();
     await rejectLocked(directory, path);
-    await removeReplaced(files);
     const { tables, loggedSequence: found } = await recoverLevelFiles(files, logger);
     if (found < loggedSequence) {
       throw storeError(

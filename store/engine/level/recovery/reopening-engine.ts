@@ -19,7 +19,6 @@ import type { StoreTuning } from '../../../tuning';
 import { batchOf, ChangeBatch } from '../../change-batch';
 import type {
   EngineBatch,
-  EngineIterateOptions,
   EngineIterator,
   EngineRange,
   EngineReadOptions,
@@ -153,10 +152,10 @@ export class ReopeningEngine implements KvEngine {
     return this.#use((engine) => engine.getMany(keys, { snapshot: held?.inner }), held?.database);
   }
 
-  iterate(range: EngineRange, options?: EngineIterateOptions): EngineIterator {
+  iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator {
     const held = heldOf(options);
     const database = held?.database ?? this.#current;
-    const iterator = database.engine.iterate(range, { ...options, snapshot: held?.inner });
+    const iterator = database.engine.iterate(range, { snapshot: held?.inner });
     const release = this.#hold(database);
     return {
       next: (count) => iterator.next(count),
@@ -227,12 +226,8 @@ export class ReopeningEngine implements KvEngine {
     return this.#use((engine) => engine.pieceBytes());
   }
 
-  checkFiles(pause: (bytes: number) => Promise<void>, scope?: 'all' | 'used'): Promise<number> {
-    return this.#use((engine) => engine.checkFiles(pause, scope));
-  }
-
-  checkMergedFiles(): Promise<number> {
-    return this.#use(async (engine) => (await engine.checkMergedFiles?.()) ?? 0);
+  checkFiles(pause: (bytes: number) => Promise<void>): Promise<number> {
+    return this.#use((engine) => engine.checkFiles(pause));
   }
 
   sizeBytes(range?: EngineRange): Promise<number> {

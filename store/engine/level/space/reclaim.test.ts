@@ -11,7 +11,6 @@ import { deferred } from '../../../../base/async/deferred';
 import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealClock } from '../../../../base/node';
 import type { Cancel } from '../../../../base/ports/clock';
-import type { Disk } from '../../../../base/ports/disk';
 import { ManualClock } from '../../../../base/test-support/manual-clock';
 import { DEFAULT_TUNING } from '../../../tuning';
 import type { EngineWriteOptions, Flush, KvEngine } from '../../engine';
@@ -129,10 +128,10 @@ function onTightDisk(freeMib: number) {
 
 t.test('a reclaim does not fill a tight disk, but works in pieces that fit (S66)', async (t) => {
   const { level, disk, keys } = onTightDisk(60);
-  const releaseMerged = () => Promise.resolve((disk.freeBytes = 60 * MIB));
-  const pass = reclaimInPieces({ ...level, releaseMerged }, { start: utf8('a') }, {});
+  const pass = reclaimInPieces(level, { start: utf8('a') }, {});
   for (let polls = 0; polls < 20; polls++) {
     await setImmediate();
+    disk.freeBytes = 60 * MIB;
     level.clock.advance(500);
   }
   await pass;
@@ -219,13 +218,13 @@ class HastyClock extends RealClock {
 }
 
 async function openEngine(t: Test) {
-  const { root, disk, filesIn } = levelDirectories(t);
+  const { root, filesIn } = levelDirectories(t);
   const directory = join(root, 'state');
   const files = filesIn('state');
   const clock = new HastyClock();
   const engine = await openLevelEngine({ directory, files, clock, writeBufferBytes: BUFFER_BYTES });
   t.teardown(() => engine.close());
-  return { directory, disk, files, engine };
+  return { directory, files, engine };
 }
 
 function put(engine: KvEngine, bytes: number, options?: EngineWriteOptions): Promise<void> {
@@ -255,18 +254,6 @@ function prolongMerges(t: Test): () => void {
   return () => end.resolve();
 }
 
-/** Each shows to the engine only, and not to LevelDB. */
-const SHORTAGES = {
-  space: (disk: Disk): void => {
-    disk.freeBytes = () => Promise.resolve(BUFFER_BYTES);
-  },
-  descriptors: (disk: Disk): void => {
-    const open = disk.open.bind(disk);
-    let spare = 3;
-    disk.open = (...given) => (spare-- > 0 ? open(...given) : Promise.reject(new Error('EMFILE')));
-  },
-};
-
 const SWITCHES: Record<string, (engine: KvEngine) => Promise<void>> = {
   'a flush': (engine) => put(engine, 1).then(() => engine.flush()),
   'a full buffer': (engine) => put(engine, 2 * BUFFER_BYTES).then(() => put(engine, 1)),
@@ -274,7 +261,7 @@ const SWITCHES: Record<string, (engine: KvEngine) => Promise<void>> = {
 
 for (const [cause, switchLog] of Object.entries(SWITCHES)) {
   t.test(`the table of ${cause} cannot be created during a reclaim (S79)`, async (t) => {
-    const { directory, disk, files, engine } = await openEngine(t);
+    const { directory, files, engine } = await openEngine(t);
     const keys = Array.from({ length: MERGED_KEYS }, (_, i) => utf8(`k${i}`));
     const puts = engine.batch();
     for (const key of keys) puts.put(key, utf8('old'));
@@ -294,7 +281,6 @@ for (const [cause, switchLog] of Object.entries(SWITCHES)) {
     const last = Math.max(...readdirSync(directory).map((name) => parseInt(name) || 0));
     const obstacles = [1, 2, 3, 4].map((n) => join(directory, fileName(last + n, 'ldb')));
     for (const path of obstacles) mkdirSync(path);
-    SHORTAGES.space(disk);
 
     // What these report depends on the timing. After a flush, LevelDB has met the failure.
     await Promise.allSettled([switchLog(engine)]);
@@ -305,18 +291,13 @@ for (const [cause, switchLog] of Object.entries(SWITCHES)) {
   });
 }
 
-for (const [lacking, valueBytes] of [
-  ['space', 1],
-  ['space', 1_000],
-  ['descriptors', 5_000],
-] as const) {
-  t.test(`without ${lacking}, writes of ${valueBytes} bytes fill only the buffer`, async (t) => {
-    const { disk, files, engine } = await openEngine(t);
+for (const valueBytes of [1, 1_000, 5_000]) {
+  t.test(`during a merge, writes of ${valueBytes} bytes fill only the buffer (S79)`, async (t) => {
+    const { files, engine } = await openEngine(t);
     const endMerges = prolongMerges(t);
     const { reclaimed } = await startReclaim(engine);
     const logs = await files.logs();
     t.ok(engine.flushBlocker, 'no flush falls due');
-    SHORTAGES[lacking](disk);
     while (engine.unflushedBytes <= 0.7 * BUFFER_BYTES) await put(engine, valueBytes);
     const waiting = put(engine, 2);
     // A write that is not held back ends long before these.
@@ -329,17 +310,6 @@ for (const [lacking, valueBytes] of [
     t.equal(engine.flushBlocker, undefined);
   });
 }
-
-t.test('without a shortage, no write waits for a merge (S65)', async (t) => {
-  const { files, engine } = await openEngine(t);
-  const endMerges = prolongMerges(t);
-  const { reclaimed } = await startReclaim(engine);
-  const logs = await files.logs();
-  for (let i = 0; i < 4; i++) await put(engine, BUFFER_BYTES);
-  t.notSame(await files.logs(), logs, 'LevelDB has switched logs by itself');
-  endMerges();
-  await reclaimed;
-});
 
 t.test('during a merge, the log is synced, but not by LevelDB (S79)', async (t) => {
   const { files, engine } = await openEngine(t);

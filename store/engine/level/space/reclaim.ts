@@ -39,8 +39,6 @@ export interface ReclaimedLevel {
   readonly tableBytes: number;
   /** Without it, every piece fits. */
   readonly space?: FreeSpace | undefined;
-  /** Has the table check free the merged tables that it keeps. */
-  releaseMerged?(): Promise<unknown>;
   /** Rejects if a table of the range is damaged, which a merge would hide. */
   checkTables?(range: EngineRange): Promise<unknown> | undefined;
   iterate(range: EngineRange): EngineIterator;
@@ -135,7 +133,6 @@ async function reserveFittingPart(
       if (isForced) return { piece };
       throw part;
     }
-    await level.releaseMerged?.();
     await delay(clock, SPACE_POLL_MS);
   }
   return undefined;

@@ -38,15 +38,13 @@ export function iterateAdmitted(
   tables: UnverifiedTables,
   inner: EngineIterator,
   range: EngineRange,
-  isReverse: boolean,
 ): EngineIterator {
   /** The part of the range that has not been returned yet. */
   let first = bytesId(range.start);
-  let last = range.end && bytesId(range.end);
+  const last = range.end && bytesId(range.end);
   const spanOf = (entries: readonly EngineEntry[]): ReadSpan => {
     // Damaged keys may be out of order.
     const ids = entries.map(({ key }) => bytesId(key)).sort();
-    if (isReverse) return { first: ids[0] ?? first, last, isReverse };
     return { first, last: ids.at(-1) ?? last };
   };
   return {
@@ -54,12 +52,13 @@ export function iterateAdmitted(
       if (!tables.isPending) return inner.next(count);
       // `read-write/whole-chunks.ts` also seeks to the far end.
       const ends = last === undefined ? [first] : [first, last];
-      await tables.admit(ends.map((id) => ({ first: id, last: id, isReverse })));
+      const spans = ends.map((id) => ({ first: id, last: id }));
+      // With damage known, it must not find out afterwards where the chunk has led.
+      await tables.admit(tables.damage === undefined ? spans : [{ first, last }]);
       const entries = await inner.next(count);
       const span = spanOf(entries);
       await tables.admit([span]);
-      if (isReverse) last = span.first;
-      else first = span.last ?? first;
+      first = span.last ?? first;
       return entries;
     },
     close: () => inner.close(),

@@ -1,17 +1,11 @@
 /**
- * Verifies one table by the checksums in it, which LevelDB's own reads skip: with a single flipped
- * bit there the newest record of a key can vanish, and an older one show in its place.
+ * Verifies one table by the checksums in it, which LevelDB's own reads and merges skip.
  *
- *   at a start             `unverified-tables.ts`, or `recovery/prepare.ts` for a small store
- *   after use or a merge   `used-tables.ts`
- *   on arrival             `transfer/incoming-files.ts`
- *   in a scrub             `LevelFiles.check`
- *
- * Tables never change. One that has passed needs only a checksum of the whole file from then on,
- * which takes no work per block.
+ *   at a start                     `recovery/prepare.ts` and `unverified-tables.ts`
+ *   in a scrub, before a rewrite   `table-checks.ts`
+ *   on arrival                     `transfer/incoming-files.ts`
  */
 import { copyBytes, viewOf } from '../../../../base/encoding/bytes';
-import { crc32c } from '../formats/checksum';
 import {
   blocksIn,
   checkBlock,
@@ -37,10 +31,10 @@ interface Read {
 type Pause = (bytes: number) => Promise<void>;
 
 /**
- * Verifies a table of `size` bytes, calling `pause` after each piece. Returns the checksum of the
- * file, or throws a `RangeError` that describes the defect.
+ * Verifies a table of `size` bytes, calling `pause` after each piece. Throws a
+ * `RangeError` that describes the defect.
  */
-export async function checkTable(readAt: ReadAt, size: number, pause: Pause): Promise<number> {
+export async function checkTable(readAt: ReadAt, size: number, pause: Pause): Promise<void> {
   const reads = readsOfCheck(size);
   let read = reads.next();
   while (read.done !== true) {
@@ -48,7 +42,6 @@ export async function checkTable(readAt: ReadAt, size: number, pause: Pause): Pr
     read = reads.next(await readAt(offset, length));
     if (isPiece === true) await pause(length);
   }
-  return read.value;
 }
 
 /** Like {@link checkTable}, without a pause. */
@@ -62,7 +55,7 @@ export function checkTableSync(
 }
 
 /** The check itself. It yields each read that it needs, and is resumed with the bytes. */
-function* readsOfCheck(size: number): Generator<Read, number, Uint8Array> {
+function* readsOfCheck(size: number): Generator<Read, void, Uint8Array> {
   const footerAt = Math.max(0, size - FOOTER_BYTES);
   const footer = copyBytes(yield { offset: footerAt, length: size - footerAt });
   const { metaindex, index } = readFooter(footer, footerAt);
@@ -71,26 +64,12 @@ function* readsOfCheck(size: number): Generator<Read, number, Uint8Array> {
   const blocks = [index, metaindex].flatMap((block) =>
     blocksIn(contentOf(indexes, indexesAt, block)),
   );
-  let checksum = 0;
   for (const piece of inPieces(blocks, indexesAt)) {
     const start = piece[0]?.offset ?? 0;
     const bytes = yield { offset: start, length: (piece.at(-1)?.end ?? 0) - start, isPiece: true };
     const view = viewOf(bytes);
     for (const block of piece) checkBlock(bytes, view, start, block);
-    checksum = crc32c(bytes, checksum);
   }
-  return crc32c(footer, crc32c(indexes, checksum));
-}
-
-/** What {@link checkTable} returns, without looking at the blocks. */
-export async function checksumOfFile(readAt: ReadAt, size: number, pause: Pause): Promise<number> {
-  let checksum = 0;
-  for (let start = 0; start < size; start += PIECE_BYTES) {
-    const bytes = await readAt(start, Math.min(PIECE_BYTES, size - start));
-    checksum = crc32c(bytes, checksum);
-    await pause(bytes.length);
-  }
-  return checksum;
 }
 
 /** Groups of blocks to read at once. They must lie without a gap from the first byte to `end`. */

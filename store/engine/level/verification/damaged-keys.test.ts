@@ -43,12 +43,11 @@ for (const part of ['filter', 'metaindex', 'footer'] as const) {
   t.test(`a damaged ${part} fails only the reads of the table's own keys`, async (t) => {
     const { engine, path, bytes, at } = await withWideTable(part);
     await writeFile(path, flipped(bytes, at[part]), { flag: 'r+' });
-    await t.rejects(engine.checkFiles(noPause, 'all'), CORRUPT);
+    await t.rejects(engine.checkFiles(noPause), CORRUPT);
     for (const key of NEWER) t.throws(() => engine.getSync(utf8(key)), CORRUPT, key);
     for (const key of ['b', 'l', 'n', 'y']) t.equal(fromUtf8(engine.getSync(utf8(key))!), key);
-    t.equal((await readAll(engine, { start: utf8('b'), end: utf8('lz') })).length, 2);
-    await t.rejects(readAll(engine, { start: utf8('b'), end: utf8('y') }), CORRUPT);
-    await t.rejects(engine.checkFiles(noPause, 'used'), CORRUPT, 'the damage stays known');
+    t.equal((await readAll(engine, { start: utf8('b'), end: utf8('y') })).length, 4);
+    await t.rejects(engine.checkFiles(noPause), CORRUPT, 'the damage stays known');
     await engine.close();
   });
 }
@@ -57,7 +56,7 @@ t.test('a table that LevelDB may have to open again fails every read in its rang
   // Without a limit on open files, the engine does not fill the table cache.
   const { engine, path, bytes, at } = await withWideTable('uncached', {});
   await writeFile(path, flipped(bytes, at.footer), { flag: 'r+' });
-  await t.rejects(engine.checkFiles(noPause, 'all'), CORRUPT);
+  await t.rejects(engine.checkFiles(noPause), CORRUPT);
   t.throws(() => engine.getSync(utf8('n')), CORRUPT);
   await engine.close();
 });
@@ -80,7 +79,7 @@ t.test("other damage fails every read in the table's range", async (t) => {
   for (const [name, found] of Object.entries(cases)) {
     const damaged = new DamagedKeys();
     damaged.add(table, error, found, true);
-    t.throws(() => damaged.reject(utf8('n'), utf8('n')), error, name);
+    t.throws(() => damaged.rejectGet(utf8('n')), error, name);
   }
   const lacksLastKey = new DamagedKeys();
   lacksLastKey.add(
@@ -89,5 +88,5 @@ t.test("other damage fails every read in the table's range", async (t) => {
     flipped(bytes, at.footer),
     true,
   );
-  t.throws(() => lacksLastKey.reject(utf8('n'), utf8('n')), error, 'a file that lacks keys');
+  t.throws(() => lacksLastKey.rejectGet(utf8('n')), error, 'a file that lacks keys');
 });

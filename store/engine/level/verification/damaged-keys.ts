@@ -1,6 +1,6 @@
 /**
- * The keys that damage found while the database runs may affect. LevelDB would still read there,
- * and could report a key as absent, or return its older value (S7).
+ * The keys that damage found while the database runs may affect. No read may reach LevelDB there:
+ * a bad block can abort the process, and a sector that the disk cannot read raises SIGBUS (S7).
  */
 import { bytesId, keyAfter } from '../../../../base/encoding/bytes';
 import type { EngineRange } from '../../engine';
@@ -12,8 +12,8 @@ interface DamagedRange {
   readonly start: string;
   readonly end: string;
   readonly error: Error;
-  /** The only keys in the range that are affected, in order. Undefined if any key may be. */
-  readonly keys: readonly string[] | undefined;
+  /** The table's keys, if only its filter or footer is damaged. A scan reads neither. */
+  readonly keys: ReadonlySet<string> | undefined;
 }
 
 /** Rejects the reads that may use a damaged block. */
@@ -43,13 +43,26 @@ export class DamagedKeys {
     }
   }
 
-  /** Throws `STORE_CORRUPT` for a read of the keys from `first` to `last` that meets damage. */
-  reject(first: Uint8Array, last: Uint8Array | undefined): void {
+  /** Throws the first damage, if there is any. */
+  rejectAny(): void {
+    if (this.#ranges[0] !== undefined) throw this.#ranges[0].error;
+  }
+
+  /** Throws `STORE_CORRUPT` if a read of one key would meet damage. */
+  rejectGet(key: Uint8Array): void {
     for (const { start, end, error, keys } of this.#ranges) {
-      const from = bytesId(first);
-      if (from >= end) continue;
-      const next = keys === undefined ? start : firstFrom(keys, from);
-      if (next !== undefined && (last === undefined || bytesId(last) >= next)) throw error;
+      const id = bytesId(key);
+      if (id >= start && id < end && (keys === undefined || keys.has(id))) throw error;
+    }
+  }
+
+  /**
+   * Throws `STORE_CORRUPT` if a scan that goes on at `position` may meet damage. Its end does not
+   * matter: LevelDB reads each level's next block, and passes any number of deleted keys.
+   */
+  rejectScan(position: Uint8Array): void {
+    for (const { end, error, keys } of this.#ranges) {
+      if (keys === undefined && bytesId(position) < end) throw error;
     }
   }
 }
@@ -71,23 +84,11 @@ function isOuterDamage(bytes: Uint8Array): boolean {
   return hasIndex(bytes) !== hasAllBlocks(bytes);
 }
 
-function keysOf(bytes: Uint8Array, bounds: EngineRange): readonly string[] | undefined {
-  const keys: string[] = [];
+function keysOf(bytes: Uint8Array, bounds: EngineRange): ReadonlySet<string> | undefined {
+  const keys = new Set<string>();
   for (const { changes } of readTable(bytes, bounds)) {
     if (changes === undefined) return undefined;
-    for (const { key } of changes) keys.push(bytesId(key));
+    for (const { key } of changes) keys.add(bytesId(key));
   }
   return keys;
-}
-
-/** The lowest of the sorted `keys` that is not below `from`. */
-function firstFrom(keys: readonly string[], from: string): string | undefined {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] as string) < from) low = middle + 1;
-    else high = middle;
-  }
-  return keys[low];
 }

@@ -5,7 +5,6 @@ import type { LevelTable } from '../formats/manifest';
 export interface ReadSpan {
   readonly first: string;
   readonly last: string | undefined;
-  readonly isReverse?: boolean;
 }
 
 /** The tables of each level in key order. None may be of level 0, whose tables overlap. */
@@ -24,10 +23,10 @@ export function inLevels(tables: Iterable<LevelTable>): LevelTable[][] {
  * key, which damage can move into the span.
  */
 export function tablesRead(level: readonly LevelTable[], span: ReadSpan): readonly LevelTable[] {
-  const { first, last, isReverse = false } = span;
+  const { first, last } = span;
   const from = firstWhere(level, ({ largest }) => largest >= first);
   const to = last === undefined ? level.length : firstWhere(level, ({ largest }) => largest > last);
-  return level.slice(isReverse ? Math.max(0, from - 1) : from, to + 1);
+  return level.slice(from, to + 1);
 }
 
 function byKeys(a: LevelTable, b: LevelTable): number {

@@ -97,7 +97,7 @@ export class UnverifiedLinks {
 
   /** Verifies a table. Throws `STORE_CORRUPT`. */
   async check(table: LevelTable): Promise<void> {
-    if ((await this.#links.checkTable(table, noPause)) !== undefined) return;
+    if (await this.#links.checkTable(table, noPause)) return;
     throw this.#links.damaged(`file ${fileName(table.number, 'ldb')} is missing`);
   }
 

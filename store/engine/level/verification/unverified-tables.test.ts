@@ -136,17 +136,13 @@ t.test('a sound database serves at once, and ends up as if verified first', asyn
 });
 
 t.test('each kind of read fails if it uses a damaged table, and only then (S72)', async (t) => {
-  const keysOf = async (engine: KvEngine, start: string, end: string, reverse = false) =>
-    (await readAll(engine, rangeOf(start, end), { reverse, keysOnly: true })).map(({ key }) =>
-      fromUtf8(key),
-    );
+  const keysOf = async (engine: KvEngine, start: string, end: string) =>
+    (await readAll(engine, rangeOf(start, end))).map(({ key }) => fromUtf8(key));
   const failing: Record<string, (engine: KvEngine) => unknown> = {
     getSync: (engine) => engine.getSync(utf8('e0')),
     getMany: (engine) => engine.getMany([utf8('c0'), utf8('e0')]),
     'a scan across it': (engine) => keysOf(engine, 'c', 'g5'),
     'a scan that reads its first key': (engine) => keysOf(engine, 'c', 'da'),
-    'a reverse scan across it': (engine) => keysOf(engine, 'd', 'g5', true),
-    'a reverse scan that reads its last key': (engine) => keysOf(engine, 'f', 'g5', true),
     'an estimate': (engine) => engine.sizeBytes(rangeOf('c', 'e5')),
   };
   const { engine } = await open(t, await copy('e'));
@@ -167,7 +163,7 @@ t.test('damage that no read meets is reported, and the next start fails', async 
   t.equal(await engine.verified().catch(startsAtFailure), '3\n', 'it is noted before anyone exits');
   await t.rejects(engine.verified(), CORRUPT);
   await t.rejects(
-    engine.checkFiles(() => Promise.resolve(), 'used'),
+    engine.checkFiles(() => Promise.resolve()),
     CORRUPT,
   );
   await t.rejects(engine.reclaim({ start: utf8('') }), CORRUPT);
@@ -252,11 +248,11 @@ t.test('a read uses the tables in its span, and the next one of each level', (t)
     largest,
   });
   const [level] = inLevels([table(1, 'm', 'p'), table(1, 'b', 'd'), table(1, 'f', 'h')]);
-  const read = (first: string, last?: string, isReverse = false): string =>
-    tablesRead(level!, { first, last, isReverse })
+  const read = (first: string, last?: string): string =>
+    tablesRead(level!, { first, last })
       .map(({ smallest }) => smallest)
       .join('');
   t.same([read('c', 'c'), read('d', 'd'), read('e', 'e'), read('a', 'g')], ['b', 'bf', 'f', 'bf']);
-  t.same([read('g'), read('q'), read('g', 'g', true), read('q', 'z', true)], ['fm', '', 'bf', 'm']);
+  t.same([read('g'), read('q')], ['fm', '']);
   t.end();
 });
