@@ -182,11 +182,20 @@ t.test('flags that others make ineffective are named', (t) => {
   const effective = [
     'replica --client-cert-optional',
     'replica --members a=h:1 --member-dir d --ca c',
-    'serve --apiservers 0 --hold-format',
+    'serve --apiservers 0 --self-heal',
     'serve --token-file f',
   ];
   for (const line of effective) t.equal(warningFor(line), undefined, line);
   t.end();
+});
+
+t.test('--hold-format fails before a command runs, and names the way back', async (t) => {
+  for (const command of ['up', 'serve', 'replica']) {
+    await t.rejects(
+      buildProgram().parseAsync([command, '--hold-format'], { from: 'user' }),
+      /--hold-format cannot be honoured.* --format etcd\), which 0.9.0 restores/,
+    );
+  }
 });
 
 t.test('failures are sentences; only bugs say that they are', (t) => {

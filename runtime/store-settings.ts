@@ -41,7 +41,8 @@ export const DATA_SETTINGS = {
   },
   holdFormat: {
     kind: 'switch',
-    help: 'no effect in this release: the last one opens its storage format',
+    help: 'fails the start, since this release converts the storage format',
+    format: 'heldFormat',
   },
   selfHeal: {
     kind: 'switch',

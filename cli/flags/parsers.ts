@@ -3,9 +3,16 @@ import { parse as parseBytes } from 'bytes-iec';
 import { InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../base/encoding/go-duration';
 import { isHexId } from '../../base/encoding/hex-id';
+import { CommandError } from '../../base/failure';
 import { parseAddress } from '../../base/node';
+import { heldFormatRefusal } from '../../base/releases';
 import type { NamedMember } from '../../runtime/options';
 import type { SortTarget } from '../../store';
+
+/** Rejects `--hold-format`, before its command does anything. */
+export function heldFormat(): never {
+  throw new CommandError(heldFormatRefusal('--hold-format'));
+}
 
 /** A whole number in a range. */
 export function wholeNumber(min: number, max: number): (text: string) => number {

@@ -75,6 +75,8 @@ export interface KnownPeer {
   readonly name: string;
   logId: string | undefined;
   incarnation: number;
+  /** The newest layout of a state that it reads, by its last hello. */
+  storeSchemaMax?: number | undefined;
   /** Called with the log id when it is first seen, and after each restart of the peer (R66). */
   readonly onFirstContact?: (logId: string, incarnation: number) => void;
 }
@@ -277,6 +279,7 @@ export function checkHello(
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
+  peer.storeSchemaMax = hello.storeSchemaMax;
   own.runs?.onAccepted(hello);
   own.admission?.onAccepted(hello);
   own.formerClusters?.learn(hello.formerClusterIds ?? []);

@@ -77,6 +77,8 @@ export interface Transport {
   send(messages: readonly Message[]): void;
   /** @internal Closes the links to a peer with another history, and tells it why (R72). */
   exclude?(id: MemberId, reason: string): void;
+  /** @internal Whether a peer's release is too old to read this member's snapshots. */
+  isTooOldForSnapshots?(id: MemberId): boolean;
   peers(): readonly PeerStatus[];
   /**
    * Replaces the set of peers, ignoring this member if listed. Closes the links of removed peers,

@@ -286,9 +286,8 @@ function openPorts(
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;
 
 function keptBy(options: DataOptions): Partial<ReplicaConfig> {
-  const { holdFormat, quotaBytes, watchProgressNotifyInterval } = options;
+  const { quotaBytes, watchProgressNotifyInterval } = options;
   return {
-    holdFormat,
     watchProgressMs: watchProgressNotifyInterval ?? DEFAULT_WATCH_PROGRESS_MS,
     ...(quotaBytes !== undefined && { quotaBytes }),
     ...historyOf(options),

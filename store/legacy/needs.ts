@@ -39,7 +39,7 @@ export class Needs {
       const limit = mebibytes(memoryFor(this.#indexBytes));
       const problem =
         `the index of its keys needs ${mebibytes(this.#indexBytes)} of memory, and may use ` +
-        `${mebibytes(indexBytesMax)}. Give the process ${limit} of memory`;
+        `${mebibytes(indexBytesMax)}. Run it with ${limit} of memory`;
       throw refusal(old, problem);
     }
     const compression = Math.min(1, (await old.sizeBytes()) / Math.max(1, this.readBytes));
@@ -56,7 +56,7 @@ export class Needs {
 
 function memoryFor(indexBytes: number): number {
   let bytes = MEMORY_STEP_BYTES;
-  while (bytes < MEMORY_BYTES_MAX && memoryBudget(bytes).indexBytes < indexBytes) {
+  while (bytes < MEMORY_BYTES_MAX && memoryBudget(bytes, bytes).indexBytes < indexBytes) {
     bytes += MEMORY_STEP_BYTES;
   }
   return bytes;

@@ -83,8 +83,6 @@ export interface ReplicaConfig {
   readonly leaseCheckpointMs?: number;
   /** How many new client sessions are kept, and as many established ones (S55). Default 2,048. */
   readonly sessionsMax?: number | undefined;
-  /** Only shown in the status: there is no newer storage format to hold back (S60). */
-  readonly holdFormat?: boolean | undefined;
   /** Size of a log segment; default of `raft/limits`. */
   readonly walSegmentBytes?: number;
   /** A smaller size for a new log's segments, and for the applied log that a start reads. */

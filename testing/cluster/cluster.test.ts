@@ -75,10 +75,8 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
   await t.rejects(cluster.heal(), /heal\(\) was called after stop\(\)/);
 });
 
-t.test('holdFormat reaches the replicas', async (t) => {
-  await using cluster = await startCluster({ replicas: 1, holdFormat: true, controllers: false });
-  await using store = connectStore({ dataDir: cluster.dataDir });
-  t.match(await store.endpointStatus(), [{ status: { format: { isHeld: true } } }]);
+t.test('holdFormat fails, and names the way back', async (t) => {
+  await t.rejects(startCluster({ holdFormat: true }), /"holdFormat" cannot .* 0.9.0 restores/);
 });
 
 t.test('a cluster starts whole if another program takes the port of a replica', async (t) => {

@@ -6,6 +6,7 @@ import {
   type GivenOptions,
   type OfferedBy,
 } from '../../base/arguments/settings';
+import { heldFormatRefusal } from '../../base/releases';
 import { API_SETTINGS } from '../../runtime/settings';
 import { API_OPTION_RULES, checkRequirements, type ApiOptions } from '../options';
 
@@ -18,7 +19,7 @@ export interface ClusterOptions
   readonly apiservers?: number;
   /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
   readonly dataDir?: string;
-  /** Passes `--hold-format`, which has no effect in this release. */
+  /** `true` throws before anything changes, since this release converts the storage format. */
   readonly holdFormat?: boolean;
 }
 
@@ -39,6 +40,9 @@ export function checkClusterOptions(options: ClusterOptions): void {
     ...API_OPTION_RULES,
   });
   checkRequirements('startCluster', options);
+  if (options.holdFormat === true) {
+    throw new TypeError(`startCluster: ${heldFormatRefusal('"holdFormat"')}`);
+  }
   // Pod rules need the option too, and reach every API server.
   if (options.enableFaults === true && !options.workloads && (options.apiservers ?? 1) > 1) {
     throw new TypeError('startCluster: "enableFaults" requires a single API server');

@@ -1,6 +1,7 @@
 /** Translates etcd's settings into the options of a member, with etcd's checks. */
 import { parseDurationNanos } from '../../../base/encoding/go-duration';
 import { CommandError } from '../../../base/failure';
+import { heldFormatRefusal } from '../../../base/releases';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import type { EtcdMemberOptions } from '../../../runtime/etcd/member/start-member';
 import type { LogOptions, DataOptions } from '../../../runtime/options';
@@ -32,6 +33,9 @@ export interface TranslatedSettings {
 /** Throws a `CommandError` that names a rejected or invalid setting. */
 export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
   const { flags, isFromFile, unread, fileWarnings = [] } = given;
+  if (flags.bool('hold-format') === true) {
+    throw new CommandError(heldFormatRefusal('--hold-format'));
+  }
   const unmet = flags.unmet('rejected');
   // Discovery matters only at the first start.
   const discovery = unmet.filter((flag) => flag.startsWith('--discovery'));
@@ -70,7 +74,6 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
     rootPassword: given.rootPassword,
     backups: backupsOf(flags),
     selfHeal: flags.bool('self-heal') === true,
-    holdFormat: flags.bool('hold-format') === true,
     tuning: { raft: raftOf(flags), limits, login: auth.login, slowThresholds },
     ...dataOptionsOf(flags),
   };

@@ -86,16 +86,15 @@ t.test('a configuration file can enable self-healing', (t) => {
   t.end();
 });
 
-t.test('--hold-format counts beside a configuration file', (t) => {
-  const holds = (text: string, line: string, variables = {}) => {
-    const { options, unused } = translate(`--config-file ${fileWith(text)} ${line}`, variables);
-    t.strictSame(unused, []);
-    return options.holdFormat;
-  };
-  t.equal(holds('name: a', ''), false);
-  t.equal(holds('hold-format: false', '--hold-format'), true);
-  t.equal(holds('name: a', '', { ETCD_HOLD_FORMAT: 'true' }), true);
-  t.equal(holds('hold-format: true', '--hold-format=false'), true);
+t.test('--hold-format fails, even beside a configuration file', (t) => {
+  const beside = (text: string, line: string, variables = {}) =>
+    translate(`--config-file ${fileWith(text)} ${line}`, variables);
+  const refusal = /--hold-format cannot be honoured.* --format etcd\), which 0.9.0 restores/;
+  t.throws(() => translate('--hold-format'), refusal);
+  t.strictSame(beside('hold-format: false', '--hold-format=false').unused, []);
+  t.throws(() => beside('hold-format: false', '--hold-format'), refusal);
+  t.throws(() => beside('name: a', '', { ETCD_HOLD_FORMAT: 'true' }), refusal);
+  t.throws(() => beside('hold-format: true', '--hold-format=false'), refusal);
   t.end();
 });
 

@@ -69,7 +69,7 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
    * 64 MiB, and none without `members`.
    */
   readonly retainedLogBytes?: number | undefined;
-  /** Has no effect in this release, because the last one opens its storage format. */
+  /** `true` throws before anything changes, since this release converts the storage format. */
   readonly holdFormat?: boolean | undefined;
   /** A slower request goes to `logger.info`. Default 300 ms, or 100 ms to read or apply. */
   readonly slowRequestMs?: number | undefined;

@@ -86,8 +86,7 @@ t.test('an entry has only the marks that it needs (S25, S59)', async (t) => {
 });
 
 t.test('each member has its own limits, but all apply the same (S25)', async (t) => {
-  const { cluster, a, b, c, run, restart, send } = await setUp(t, 'limits');
-  await restart(c, { holdFormat: true });
+  const { cluster, a, b, run, restart, send } = await setUp(t, 'limits');
   await restart(a, { limits: { operationsPerTxnMax: 200, requestBytesMax: 2_000 } });
   t.equal(await send(a, puts(200)), ACCEPTED);
   t.match(await send(a, puts(201)), /more than 200 operations/);
@@ -102,9 +101,9 @@ t.test('each member has its own limits, but all apply the same (S25)', async (t)
   }
 });
 
-t.test('neither a hold nor a member that is down keeps back a write (S60)', async (t) => {
+t.test('a member that is down keeps back no write (S60)', async (t) => {
   const { cluster, a, b, c, run, settle, restart, send } = await setUp(t, 'no consent');
-  await restart(a, { limits: HIGHEST_LIMITS, quotaBytes: 1e9, holdFormat: true });
+  await restart(a, { limits: HIGHEST_LIMITS, quotaBytes: 1e9 });
   await restart(b, { quotaBytes: 1e9 });
   cluster.kill(c);
   await settle();
@@ -112,7 +111,7 @@ t.test('neither a hold nor a member that is down keeps back a write (S60)', asyn
   t.equal(await send(a, puts(1_025)), ACCEPTED);
   t.equal(await send(a, puts(1, 1_572_864)), ACCEPTED);
   const { format } = await run(a.replica!.status());
-  t.strictSame(format, { version: 4, isHeld: true, oldestRelease: '0.9.0' });
+  t.strictSame(format, { version: 5, isHeld: false, oldestRelease: '0.10.0' });
 });
 
 t.test('compares that no entry can hold are rejected (S25)', async (t) => {

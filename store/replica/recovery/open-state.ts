@@ -2,6 +2,7 @@
 import { hasCode } from '../../../base/error';
 import { nullLogger } from '../../../base/ports/logger';
 import { OverlayEngineSet, type KvEngine } from '../../engine';
+import { openCurrentLayout } from '../../legacy';
 import { corrupt, META_KEYS } from '../../mvcc';
 import { tuningWith } from '../../tuning';
 import type { Parts } from '../join-parts';
@@ -52,7 +53,16 @@ export async function openReplicaState(
   const isSuspect = hasPeers(config) && (await countStart(disk));
   try {
     if (isSuspect) logger.warn('checking the whole state after repeated crashes at startup');
-    const engine = await engines.open({ isSuspect, isOnlyCopy: !hasPeers(config) });
+    const engine = await openCurrentLayout(engines, {
+      ...options,
+      clusterId: config.clusterId,
+      tuning: tuningWith(config.tuning),
+      indexBytes: config.memory?.indexBytes,
+      open: { isSuspect, isOnlyCopy: !hasPeers(config) },
+      onBegin: () => options.onStartStep?.('converting the state'),
+      // A conversion that is cut, or lacks space, is no sign of corruption.
+      onRead: () => forgetStarts(disk),
+    });
     // Checked first, because opening records `config.peers` as the founding members.
     const hasFounders = engine.getSync(META_KEYS.schema) !== undefined;
     if (!hasFounders) await checkReplay(options, engine, hasFounders);

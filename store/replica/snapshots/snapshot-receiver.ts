@@ -7,7 +7,9 @@ import type { SnapshotSink } from '../../../raft';
 import { Serial } from '../../../base/async/serial';
 import type { EngineSet, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
-import { decodeFilesHeader, FileImport, StateImport, type SnapshotHeader } from '../../state';
+import { importRecords } from '../../legacy';
+import { SCHEMA_VERSION } from '../../mvcc';
+import { decodeFilesHeader, FileImport, type SnapshotHeader } from '../../state';
 import type { StoreTuning } from '../../tuning';
 
 /** The engine set to receive into, and the snapshot's header. */
@@ -45,10 +47,12 @@ export class SnapshotReceiver implements SnapshotSink {
   static async begin(options: SnapshotReceiverOptions): Promise<SnapshotReceiver> {
     const { engines, clusterId, header, onFinished } = options;
     const files = decodeFilesHeader('a snapshot', header);
-    if (files && options.filesRefusal !== undefined) {
-      throw storeError('STORE_INVALID', `This member needs the records: ${options.filesRefusal}`);
+    const isOld = files !== undefined && files.schema < SCHEMA_VERSION;
+    const refusal = isOld ? 'the files have an older format' : options.filesRefusal;
+    if (files && refusal !== undefined) {
+      throw storeError('STORE_INVALID', `This member needs the records: ${refusal}`);
     }
-    const begun = files ? FileImport.begin(engines, clusterId, files) : importRecords(options);
+    const begun = files ? FileImport.begin(engines, clusterId, files) : beginRecords(options);
     return new SnapshotReceiver(await begun, onFinished);
   }
 
@@ -115,11 +119,11 @@ export class SnapshotReceiver implements SnapshotSink {
   }
 }
 
-async function importRecords(options: SnapshotReceiverOptions): Promise<Import> {
+async function beginRecords(options: SnapshotReceiverOptions): Promise<Import> {
   const { engines } = options;
   const engine = await engines.create();
   try {
-    const records = new StateImport({ ...options, engine });
+    const records = importRecords({ ...options, engine });
     return {
       header: records.header,
       write: (piece) => records.write(piece),

@@ -13,6 +13,7 @@ import {
 } from '../../../../base/arguments/check-fields';
 import { unusableLink } from '../../../../base/node/unusable-link';
 import type { Network } from '../../../../base/ports/network';
+import { heldFormatRefusal } from '../../../../base/releases';
 import {
   DEFAULT_LOG_RETENTION,
   RAFT_PROFILES,
@@ -156,7 +157,6 @@ export function planMember(options: DurableOptions): MemberPlan {
       undeleteKeptMs: options.undeleteKeptMs,
       // Progress keeps an idle watch within the history.
       watchProgressMs: 5_000,
-      holdFormat: options.holdFormat,
       slowThresholds: { applyMs: options.slowRequestMs, requestMs: options.slowRequestMs },
       retention: { ...DEFAULT_LOG_RETENTION, retainedBytes },
       ...(members === undefined && SOLE_CONFIG),
@@ -204,6 +204,9 @@ export function checkOptions(options: DurableOptions, caller = CALLER): void {
     throw new TypeError(`${caller}: "joinPassword" must be a string`);
   }
   checkFields(caller, options, RULES);
+  if (options.holdFormat === true) {
+    throw new TypeError(`${caller}: ${heldFormatRefusal('"holdFormat"')}`);
+  }
   if ((options.joinUser === undefined) !== (options.joinPassword === undefined)) {
     throw new TypeError(`${caller}: "joinUser" and "joinPassword" go together`);
   }
