@@ -2,17 +2,19 @@
  * How a command reaches the directory of `openStore`. For its owner, the command is one more
  * process that shares it. Another user, such as root, must leave no file there, even if it is
  * killed. So it only connects to a running host, or reads a copy. The owner too reads a copy of a
- * directory that no sole store has used, such as a stopped replica or a fresh restore.
+ * directory that no sole store has used, such as a stopped replica or a fresh restore, or that
+ * has an earlier release's format: its program could not open it after a conversion.
  */
 import { existsSync, lstatSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasCode } from '../../base/error';
-import { CommandError } from '../../base/failure';
+import { CommandError, describeFailure } from '../../base/failure';
 import { copyToScratch } from '../../base/files/durable';
 import { RealClock, WsNetwork } from '../../base/node';
 import { lockForReading, UNKNOWN_HOLDER } from '../../base/node/directory-lock';
 import { nullLogger } from '../../base/ports/logger';
 import type { Network } from '../../base/ports/network';
+import { OLD_FORMAT } from '../../store/legacy';
 import { askEndpoint } from '../../store/wire';
 import { makeScratch } from '../admin/offline-member';
 import { openShared } from '../library/store/shared/open-shared';
@@ -43,7 +45,13 @@ export async function withLibraryStore<T>(directory: string, need: Need, use: Us
   if (process.geteuid?.() === 0) rejectForeignLinks(directory, ['lock', 'shared', ...COPIED]);
   const owner = otherOwnerOf(directory);
   const mayHost = need === 'live' || (need === 'read' && existsSync(join(directory, 'shared')));
-  if (owner === undefined && mayHost) return share(directory, use);
+  if (owner === undefined && mayHost) {
+    const opened = await share(directory, true).catch((error: unknown) => {
+      if (need === 'read' && describeFailure(error).includes(OLD_FORMAT)) return undefined;
+      throw error;
+    });
+    if (opened !== undefined) return use(opened.network).finally(() => opened.store.close());
+  }
   const lock = await lockForReading(directory);
   if ('heldBy' in lock) return connect(directory, lock.heldBy ?? UNKNOWN_HOLDER, use);
   if (need === 'live' || need === 'running') {
@@ -54,10 +62,13 @@ export async function withLibraryStore<T>(directory: string, need: Need, use: Us
     );
   }
   const copy = await copyOf(directory).finally(() => lock.release());
-  return share(copy, (network) => use(network, true)).catch((error: unknown) => {
+  try {
+    const { store, network } = await share(copy, false);
+    return await use(network, true).finally(() => store.close());
+  } catch (error) {
     if (!(error instanceof Error) || !error.message.includes(copy)) throw error;
     throw new CommandError(error.message.replaceAll(copy, directory));
-  });
+  }
 }
 
 /** A user's link must not make root read or change what is not that user's. */
@@ -74,14 +85,12 @@ function rejectForeignLinks(directory: string, names: readonly string[]): void {
   }
 }
 
-async function share<T>(directory: string, use: Use<T>): Promise<T> {
-  const opening = openShared({ ...AS_COMMAND, directory });
-  const { store, network } = await opening.catch((error: unknown) => {
+function share(directory: string, keepsOldFormat: boolean): ReturnType<typeof openShared> {
+  return openShared({ ...AS_COMMAND, directory }, { keepsOldFormat }).catch((error: unknown) => {
     throw hasCode(error, 'STORE_UNREACHABLE')
       ? new CommandError(`${error.message} ${MEMBER_HINT}`)
       : error;
   });
-  return use(network).finally(() => store.close());
 }
 
 async function connect<T>(directory: string, holder: string, use: Use<T>): Promise<T> {

@@ -9,6 +9,7 @@ import {
   type RepairResult,
   type SnapshotMeta,
 } from '../../raft';
+import { openCurrentLayout } from '../legacy';
 import { StateStore } from '../state';
 import { walOptions, type OfflineMember } from './offline-member';
 
@@ -54,7 +55,8 @@ export async function storeApplied(member: OfflineMember): Promise<SnapshotMeta>
       `Cannot repair ${location}: state/ is missing, so the cluster membership is unknown.`,
     );
   }
-  const state = await StateStore.open({ engine: await engines.open(), clusterId });
+  const engine = await openCurrentLayout(engines, member);
+  const state = await StateStore.open({ engine, clusterId });
   const applied = state.applied() as SnapshotMeta;
   const founders = [...state.members().members.keys()] as MemberId[];
   await state.close();

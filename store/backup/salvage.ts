@@ -4,6 +4,7 @@ import { CommandError } from '../../base/failure';
 import type { Index, SnapshotMeta } from '../../raft';
 import { applyWholeLog } from '../../raft/node/apply-whole-log';
 import { openOrHealWal } from '../../raft/wal/heal';
+import { openCurrentLayout } from '../legacy';
 import type { MemberAddress } from '../membership';
 import { Applier, isLogDeferred } from '../replica';
 import { StateStore, type StateExport } from '../state';
@@ -27,7 +28,8 @@ export async function salvageMember(
   onProgress?: OnProgress,
 ): Promise<Salvaged> {
   const { clusterId, disk, location } = copy;
-  const state = await StateStore.open({ engine: await copy.engines.open(), clusterId });
+  const engine = await openCurrentLayout(copy.engines, copy);
+  const state = await StateStore.open({ engine, clusterId });
   try {
     if (state.members().members.size === 0) {
       throw new CommandError(`${location} has no state. Use another member, or a backup.`);

@@ -3,6 +3,7 @@ import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { inspectLog, type Index, type LogReport } from '../../raft';
 import { isStoreError } from '..';
+import { openCurrentLayout } from '../legacy';
 import { META_KEYS } from '../mvcc';
 import { Applier, isLogDeferred, isSoleVoter } from '../replica';
 import { SnapshotCheck, StateStore } from '../state';
@@ -59,14 +60,14 @@ interface SoundState {
 }
 
 async function verifyState(
-  { disk, engines, clusterId, memberId }: OfflineMember,
+  { disk, engines, clusterId, memberId, clock }: OfflineMember,
   log: LogReport,
   onProgress?: OnProgress,
 ): Promise<SoundState | 'missing' | 'empty'> {
   // Opening a missing database would create an empty one.
   if (!(await disk.list('state')).some((name) => /^\d+$/.test(name))) return 'missing';
   try {
-    const engine = await engines.open();
+    const engine = await openCurrentLayout(engines, { clusterId, clock });
     if (engine.getSync(META_KEYS.applied) === undefined) return 'empty';
     const store = await StateStore.open({ engine, clusterId });
     if (isSoleVoter(store, memberId)) await applyLastWrites(store, log);

@@ -11,7 +11,7 @@ import type { Clock } from '../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../base/ports/fault-point';
 import { nullLogger, type Logger } from '../../base/ports/logger';
 import { chunksOf, type EngineEntry, type EngineSet, type KvEngine } from '../engine';
-import { isCorruption, storeError } from '../errors';
+import { isCorruption, storeError, type StoreError } from '../errors';
 import {
   META_KEYS,
   NAMESPACE,
@@ -37,6 +37,8 @@ export interface ConversionOptions {
   readonly faults?: FaultPoint | undefined;
   /** See `MemoryBudget`. Default: no limit. */
   readonly indexBytes?: number | undefined;
+  /** Fail with {@link OLD_FORMAT} instead of converting. */
+  readonly keepsOldFormat?: boolean | undefined;
   /** How the active engine is opened. */
   readonly open?: Parameters<EngineSet['open']>[0];
   /** Called when a conversion begins. */
@@ -44,6 +46,11 @@ export interface ConversionOptions {
   /** Called once all of the old state was read. */
   readonly onRead?: () => Promise<void>;
 }
+
+/** Why a directory was not opened. Its program may still run the release that wrote it. */
+export const OLD_FORMAT =
+  'The store has the format of keelson 0.9.0 or older, which a command does not convert. Open it ' +
+  "once with this release's openStore, or use the command of the release that wrote it";
 
 const { current, shadow, revisionLog, history } = OLD_NAMESPACE;
 const NAMESPACES = [NAMESPACE.journal, current, shadow, revisionLog, history, ...TABLES];
@@ -61,6 +68,7 @@ export async function openCurrentLayout(
 ): Promise<KvEngine> {
   const old = await engines.open(options.open);
   if (!hasLegacyLayout(old)) return old;
+  if (options.keepsOldFormat === true) throw storeError('STORE_INVALID', OLD_FORMAT);
   const { clock, logger = nullLogger, faults = noFaults } = options;
   const startMs = clock.monotonicMs();
   options.onBegin?.();
@@ -158,7 +166,7 @@ async function* recordsOf(
 }
 
 /** This release's salvage does not read the old layouts. */
-function withOldRemedy({ location }: KvEngine, error: ReturnType<typeof storeError>): unknown {
+function withOldRemedy({ location }: KvEngine, error: StoreError): StoreError {
   const { what = error.message } = error.details;
   const old = `${String(what)}; it is in the format of keelson 0.9.0 or older`;
   return storeError(

@@ -1,5 +1,5 @@
 /** Reads what releases up to 0.9.0 have stored or sent: layouts 1 to 4. Nothing writes them. */
-export { openCurrentLayout, type ConversionOptions } from './convert';
+export { OLD_FORMAT, openCurrentLayout, type ConversionOptions } from './convert';
 export { isLegacySnapshot, LegacySnapshotCheck } from './snapshot-check';
 export {
   importRecords,

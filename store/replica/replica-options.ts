@@ -83,6 +83,8 @@ export interface ReplicaConfig {
   readonly leaseCheckpointMs?: number;
   /** How many new client sessions are kept, and as many established ones (S55). Default 2,048. */
   readonly sessionsMax?: number | undefined;
+  /** Fail to open a state of an earlier release, instead of converting it (S60). */
+  readonly keepsOldFormat?: boolean | undefined;
   /** Size of a log segment; default of `raft/limits`. */
   readonly walSegmentBytes?: number;
   /** A smaller size for a new log's segments, and for the applied log that a start reads. */

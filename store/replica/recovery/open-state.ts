@@ -58,6 +58,7 @@ export async function openReplicaState(
       clusterId: config.clusterId,
       tuning: tuningWith(config.tuning),
       indexBytes: config.memory?.indexBytes,
+      keepsOldFormat: config.keepsOldFormat,
       open: { isSuspect, isOnlyCopy: !hasPeers(config) },
       onBegin: () => options.onStartStep?.('converting the state'),
       // A conversion that is cut, or lacks space, is no sign of corruption.

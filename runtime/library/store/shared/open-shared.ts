@@ -22,6 +22,7 @@ const CHECK_INTERVAL_MS = 250;
 /** Resolves once a host has responded, in this process or another. */
 export async function openShared(
   options: DurableOptions,
+  { keepsOldFormat = false } = {},
 ): Promise<{ readonly store: OpenedStore; readonly network: HostNetwork }> {
   checkOptions(options);
   const { signal, requestTimeoutMs } = options;
@@ -37,8 +38,9 @@ export async function openShared(
   let { bootstrap } = options;
   const start = async (): ReturnType<typeof startMemberThread> => {
     const plan = planMember({ ...options, directory: path, bootstrap });
+    const config = { ...plan.config, keepsOldFormat };
     const shared = { isShared: true, isUnsynced: !maySync(), directoryId: held.id };
-    return startMemberThread({ ...plan, ...shared }, logger);
+    return startMemberThread({ ...plan, ...shared, config }, logger);
   };
   const network = new HostNetwork({ directory, clock, logger, start });
   const { random } = systemRandom();
