@@ -1,9 +1,12 @@
 /** The keys that an operation addresses. */
-import { keyAfter } from '../base/encoding/bytes';
+import { EMPTY_BYTES, keyAfter } from '../base/encoding/bytes';
 import type { KeyRange } from './kv';
 
 /** One key or a range, as transactions name them. */
 export type RangeOrKey = KeyRange | { readonly key: Uint8Array };
+
+/** The range that has every key. */
+export const ALL_KEYS: KeyRange = { start: EMPTY_BYTES, end: undefined };
 
 /** Converts a single key to the range that contains only it. A range is returned unchanged. */
 export function asRange(range: RangeOrKey): KeyRange {

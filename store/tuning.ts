@@ -104,116 +104,62 @@ const WRITES = {
   sameIndexFlushBytesMin: 64 * KIB,
   /** Journal records removed at once: 1 ms. */
   journalTrimRecords: 500,
-  /** Memory for records read before writes. */
-  cacheBytes: 4 * MIB,
-  /** Searching more of a batch's changed keys would cost more than a new batch. */
-  searchedKeysMax: 500,
-  /** A range that proves too large for the cache was read in vain, so this many are not tried. */
-  rangeLoadsSkipped: 32,
-  prefetch: {
-    /** A lookup that takes this long counts as slow. One from memory takes a tenth of it. */
-    slowMs: 0.25,
-    /** The keys of one prefetch: few enough to be still cached when they are used. */
-    keys: 256,
-    /** A prefetch stops at this size. Large values end their batches early, and block briefly. */
-    bytes: 8 * MIB,
-  },
   /** The values handled between two pauses: a few milliseconds of reading and checking. */
   turnBytes: MIB,
-  sweep: {
-    /** Each lookup searches every sweep. With more, the apply waits. */
-    sweepsMax: 256,
-    /** A list opens two iterators for each range. With more, the apply waits. */
-    rangesMax: 4_096,
-    /** The smallest swept range, in removed bytes, that is worth reclaiming. */
-    pieceBytesMin: 32 * MIB,
-    /** A sweep that has no room for its copies looks again after this. */
-    spacePollMs: 500,
-    /** The pause before a slice while LevelDB's merges are behind: 4 MiB of values a second. */
-    mergeWaitMs: 500,
-    /** With more sweeps than this, none pauses, so that they keep up with the deletes. */
-    yieldingMax: 4,
-  },
-  /** The changes that compaction removes between two applies, at 10 µs each. */
-  compactionSlice: { changesMin: 100, changesMax: 500 },
+  /** The changes that compaction removes between two applies, at 1 µs each. */
+  compactionSlice: { changesMin: 1_000, changesMax: 4_000 },
 };
 
-const COUNTS = {
-  /** A larger state serves before its keys are counted. This is about 30,000 keys at most. */
-  countedBytesMax: MIB,
-  countBlocks: {
-    /** A block with more keys is due to be split. */
-    keysMax: 512,
-    /** The size of a new block, which leaves room to grow. */
-    newKeys: 256,
-    /** Neighbours with at most this many keys in all are merged, so empty blocks disappear. */
-    mergedKeysMax: 128,
-    /** The size of the stored index, which each flush writes. It fits a million short keys. */
-    storedBytes: 256 * KIB,
-    /** The most changes that a start adds to the stored index: those of two flushes. */
-    replayedMax: 250_000,
+const INDEX = {
+  index: {
+    /** A page is split at this many keys, or bytes of keys. An insert moves half of that. */
+    pageKeys: 256,
+    pageKeyBytes: 32 * KIB,
+    /** The versions in a chunk of the history queue. */
+    chunkEntries: 2_048,
+    /** A large delete passes this many keys in one turn of the event loop, in about 10 ms. */
+    deletedPerTurn: 200_000,
+    /** The pages that forget their deleted keys between two applies, at 30 µs each. */
+    prunedPages: 64,
   },
-  /**
-   * A lookup costs about 32 steps of a scan. Halving stands in for LevelDB's merges, and bounds the
-   * keys in memory to 2 * 65,536 / 32 = 4,096.
-   */
-  hotBlocks: { stalePerKey: 32, staleMin: 512, halfLife: 65_536, keyBytesMax: 1_024 },
-  /**
-   * An apply may have to wait for about two milliseconds. Large values or unverified tables make a
-   * scan slow. After `ms` it then ends early, with at least `firstKeys`.
-   */
-  countSlice: { keys: 1_024, firstKeys: 64, ms: 4 },
-  /** What a count assumes for the keys that the index has not counted. */
-  countEdgeKeys: 32,
+  /** The index is stored again once a start would otherwise have to replay too much (S76). */
+  storedIndex: {
+    /** Replaying a change takes as long as this many of its bytes. */
+    changeBytes: KIB,
+    /** Less than this is replayed in a tenth of a second. */
+    replayedBytesMin: 32 * MIB,
+    /** How many times the index's size may have to be replayed. At a stop, once. */
+    replayedFactor: 8,
+    /** The size of one record, which is written between two applies. */
+    partBytes: 512 * KIB,
+  },
 };
 
 const READS = {
-  /** The chunks of a scan: by default, and at most. That fits a page of 500 and one more pair. */
-  scanChunk: { records: 500, recordsMax: 1_000 },
-  /** Lookups of one turn, which take a millisecond. The `leading` ones go to LevelDB's threads. */
-  lookupChunk: { leading: 4, records: 128, bytes: MIB },
-  /** The memory of the change index: 32 bytes for a change, and about 100 for a changed key. */
-  changeIndexBytes: 32 * MIB,
-  changeIndex: {
-    /** A full index drops one of these, and a read far back searches them all. */
-    segments: 16,
-    /** The keys of a segment that one search passes. It exceeds a chunk of current keys. */
-    searchedKeys: 1_024,
+  /** The values that a range reads at once. That fits a page of 500 and one more pair. */
+  rangeChunk: { records: 1_000, bytes: MIB },
+  /** The keys that a range without values takes from the index in one turn of the event loop. */
+  turnKeys: 8_000,
+  lookups: {
+    /** So few records are read on this thread, for a client and for an apply. */
+    syncRecords: 16,
+    applySyncRecords: 256,
+    /** Lookups that have taken this long wait for the disk, so LevelDB's threads do the rest. */
+    syncMs: 4,
+    /** This many records, each at most `runGap` after the last, are scanned instead. */
+    runRecords: 32,
+    runGap: 3,
   },
-  /** The scan for a revision that the change index does not reach. */
-  historyScan: {
-    /** A seek costs about as much as passing this many versions of a key, or this many bytes. */
-    runRecords: 16,
-    runBytes: 32 * KIB,
-    /** The records of the revision log that are read in the hope of saving one seek. */
-    loggedPerKey: 8,
-    /** The limits of one trip, which takes a few milliseconds. */
-    stretches: 128,
-    records: 2_048,
-    /** How many found versions and stretches may wait for the first stretch. */
-    heldMax: 2_048,
-  },
-  /** The old versions that one turn looks up. That fits a page of 500 and one more pair. */
-  pastLookups: 512,
   /** One read of past events, small enough to let other work run in between. */
   eventSlice: { bytesMax: MIB, eventsMax: 1_000 },
-  /** Large values fill a slice within the first chunk. Four more reach `eventsMax` exactly. */
-  eventChunk: { first: 28, records: 243 },
-  /** The values of events that this thread looks up before the event loop needs a turn. */
-  eventTurn: { lookups: 160, bytes: MIB },
-  /** A put of so few revisions ago is probably still current. */
-  recentRevisions: 32,
+  /** A read of past events also ends when it has passed this much that no watch needs. */
+  eventScanBytes: 8 * MIB,
+  /** The chunks of a scan of changes. Large values fill a slice of events within the first. */
+  changeChunk: { first: 32, records: 1_000 },
   /** The most changes that a page of retained events passes, in its range or not. */
   retainedPageChanges: 20_000,
   /** A page of sizes ends at the first of these. It is encoded in one turn of the event loop. */
   sizesPage: { records: 2_000, keyBytes: 256 * KIB, valueBytes: 8 * MIB },
-  /**
-   * The chunks of a read of the whole state. A busy member reads only one in each turn. But entries
-   * that are held during a long pause stay until a full garbage collection.
-   */
-  exportChunk: { bytes: 256 * KIB, bytesMin: 16 * KIB, recordsMax: 4_000 },
-  /** An export estimates its length again after this much. */
-  exportEstimateBytes: 16 * MIB,
   /** A backup shows progress whenever it has skipped this much compacted history. */
   exportSkippedBytes: 32 * MIB,
 };
@@ -258,14 +204,14 @@ type Frozen<T> = { readonly [Name in keyof T]: Readonly<T[Name]> };
 
 /** All thresholds of a store. A part that uses few of them takes a `Pick`, or one group. */
 export type StoreTuning = Frozen<
-  typeof ENGINE & typeof WRITES & typeof COUNTS & typeof READS & typeof MAINTENANCE
+  typeof ENGINE & typeof WRITES & typeof INDEX & typeof READS & typeof MAINTENANCE
 >;
 
 /** The thresholds of production. */
 export const DEFAULT_TUNING: StoreTuning = {
   ...ENGINE,
   ...WRITES,
-  ...COUNTS,
+  ...INDEX,
   ...READS,
   ...MAINTENANCE,
 };

@@ -10,6 +10,7 @@ import { hexIdFromBytes, NO_ID, writeHexId } from '../../base/encoding/hex-id';
 import { writeU64 } from '../../base/encoding/safe-integer';
 import { VarintReader, writeVarint } from '../../base/encoding/varint';
 import { DAMAGED_STATE_REMEDY, storeError, type StoreError } from '../errors';
+import { CHANGE_KEY_BYTES, NAMESPACE } from './keyspace';
 
 /** The checksum at the end of each value. */
 export const CRC_BYTES = 4;
@@ -138,10 +139,11 @@ export class RecordWriter {
   }
 }
 
-/** Completes a value whose body was written in place, with room for the checksum after it. */
-export function sealRecord(key: Uint8Array, value: Uint8Array): void {
-  const length = value.length - CRC_BYTES;
-  viewOf(value).setUint32(length, crc32(value.subarray(0, length), crc32(key)));
+/** The checksum that a record ends with. */
+export function recordCrc(value: Uint8Array): number {
+  const at = value.length - CRC_BYTES;
+  const high = ((value[at] as number) << 8) | (value[at + 1] as number);
+  return high * 0x1_0000 + (((value[at + 2] as number) << 8) | (value[at + 3] as number));
 }
 
 /** Reads fields of a body, in the order they were written. */
@@ -189,13 +191,7 @@ export function checkedBody(location: string, key: Uint8Array, value: Uint8Array
   const length = value.length - CRC_BYTES;
   if (length >= 0) {
     const body = value.subarray(0, length);
-    const stored =
-      ((value[length] as number) * 0x100_0000 +
-        ((value[length + 1] as number) << 16) +
-        ((value[length + 2] as number) << 8) +
-        (value[length + 3] as number)) >>>
-      0;
-    if (crc32(body, crc32(key)) === stored) return body;
+    if (crc32(body, crc32(key)) === recordCrc(value)) return body;
   }
   throw corrupt(location, `checksum mismatch in record ${describeKey(key)}`);
 }
@@ -227,6 +223,10 @@ export function corrupt(location: string, what: string, cause?: unknown): StoreE
 
 /** A key for messages: printable characters as they are, the rest in hex. */
 export function describeKey(key: Uint8Array): string {
+  if (key[0] === NAMESPACE.change && key.length === CHANGE_KEY_BYTES) {
+    const view = viewOf(key);
+    return `${view.getUint32(9)} of revision ${view.getBigUint64(1)}`;
+  }
   const text = bytesId(key.subarray(1, 200)).replace(
     /[^\x20-\x7e]/g,
     (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`,

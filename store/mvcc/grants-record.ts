@@ -1,6 +1,6 @@
 /**
  * Since when the users of one member's state have had their permissions (S71). Snapshots do not
- * have this record, and releases up to 0.8.0 ignore it.
+ * have this record.
  *
  *   key    00 grants
  *   body   varint authRevision · varint otherRevision · varint grants

@@ -2,6 +2,7 @@
 export { decodeAlarm } from './alarm-record';
 export { authDifferences, decodeAuth } from './auth-record';
 export {
+  BodyReader,
   checkedBody,
   CRC_BYTES,
   corrupt,
@@ -9,55 +10,41 @@ export {
   describeKey,
   RecordWriter,
   type RecordSink,
-  sealRecord,
+  recordCrc,
 } from './checked-record';
-export { dueRevisions, supersededKey } from './compaction-plan';
-export { CountIndex, fillsBlock, type CountPlan, type DueBlock } from './blocks/count-index';
-export type { KnownKeys } from './blocks/hot-keys';
-export type { KeySetChanges } from './blocks/key-set-changes';
-export { CountsBuilder, decodeCounts, putCounts } from './counts-record';
+export { decodeChange, encodeChange, subsOf, type ChangePosition } from './change-record';
+export type { StoredChange, StoredDelete, StoredPut, StoredRangeDelete } from './change-record';
+export { ChangeSequence, cutOf, type HistoryStart } from './change-sequence';
+export { HISTORY_ENTRY_BYTES, type RecordName } from './key-index/history-queue';
+export type { IndexReader, Version } from './key-index/index-reader';
 export {
-  addToStateHash,
-  CurrentRecordHasher,
-  CurrentRecordMaker,
-  decodeCurrent,
-  removeFromStateHash,
-  type CurrentRecord,
-} from './current-column';
+  decodeIndexPart,
+  decodeIndexRecord,
+  encodeIndexParts,
+  putIndexRecord,
+  type IndexItems,
+  type IndexRecord,
+} from './key-index/index-record';
+export { KeyIndex } from './key-index/key-index';
+export { Replay } from './key-index/replay';
+export { addToStateHash, hashPair, removeFromStateHash } from './state-hash';
+export { TableSums } from './table-sums';
 export { decodeGrants, putGrants, type GrantsRecord } from './grants-record';
 export { decodeUntimed, putUntimed, type UntimedRecord } from './untimed-record';
 export { decodeRetained, putRetained, type RetainedRecord } from './retained-record';
-export { decodeHistory, putSuperseded } from './history';
 export { beginJournal, decodeJournal } from './journal';
 export {
-  currentBounds,
-  currentKey,
-  currentKeyOfShadow,
-  historyBounds,
-  historyKey,
+  changeBounds,
+  changeKey,
+  indexPartKey,
   journalKey,
-  keyOfCurrent,
   leaseIdOfKey,
-  leaseAttachmentBounds,
-  leaseAttachmentKey,
   NAMESPACE,
-  SENTINEL_KEYS,
   namespaceBounds,
-  revisionBounds,
-  REVISION_BYTES,
-  revisionLogKey,
   revisionOfKey,
-  shadowBounds,
-  sweepKey,
   type Bounds,
 } from './keyspace';
-export {
-  decodeAttachment,
-  decodeLease,
-  putAttachment,
-  putLease,
-  type LeaseRecord,
-} from './lease-record';
+export { decodeLease, putLease, type LeaseRecord } from './lease-record';
 export { decodeMember, decodeRemovedMember, putMember } from './member-record';
 export { afterConfiguration, afterMove, initialConfiguration } from './member-table';
 export * from '../../raft/service/member-table';
@@ -71,8 +58,6 @@ export {
   EMPTY_CONFIGURATION,
   emptyApplied,
   FIRST_REVISION,
-  isKnownSchema,
-  LATEST_SCHEMA_VERSION,
   META_KEYS,
   putApplied,
   putClusterId,
@@ -81,44 +66,26 @@ export {
   putInstalled,
   putMetaCounter,
   SCHEMA_VERSION,
-  USUAL_SCHEMA_VERSION,
   type AppliedRecord,
   type Configuration,
   type FlushedRecord,
 } from './meta';
 export { checkReadRevision, compactedError, futureError } from './read-revision';
-export {
-  continueLogCrc,
-  decodeRevisionLog,
-  loggedChange,
-  putChange,
-  putLogCrc,
-  startLogCrc,
-  type LoggedChange,
-  type RevisionLogRecord,
-} from './revision-log';
-export { pairPicker, type OnPart, type PickedPairs, type WantedPairs } from './selection';
+export { pairPicker, picksByValue } from './selection';
+export type { OnPart, PickedPairs, WantedPairs } from './selection';
 export type { WriteOutcome } from './session-record';
 export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
-export { isRestored, snapshotMetaKeys, snapshotParts, type SnapshotPart } from './snapshot-content';
+export { isRestored, snapshotMetaKeys, TABLE_NAMESPACES } from './snapshot-content';
 export {
   makeEncoders,
   StagedState,
   type Encoders,
   type StateSource,
-  type StagedKey,
+  type StagedEvent,
+  type StagedRevision,
 } from './staged-state';
-export { decodeSweep, putSweptChange, putSweptVersion, sweepTouches } from './sweep';
-export type { Sweep, SweptKey } from './sweep';
-export {
-  decodeSweeping,
-  putSweeping,
-  SweepQueue,
-  type LogCrcPosition,
-  type SweepCursor,
-} from './sweep-queue';
 export { evaluateTxn, leaseNotFound, type TxnSource, type Verdict } from './txn';
 export type { TxnChange } from './txn-changes';
 export { checkKey, checkRequestBytes, checkTxn, countOperations, txnBytes } from './txn-check';
 export { isReadOnly, joinRanges, needsOfTxn } from './txn-needs';
-export { tombstone, WriteTxn } from './write-txn';
+export { tombstone, unlisted, WriteTxn, type UnlistedRevision } from './write-txn';

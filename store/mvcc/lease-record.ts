@@ -3,12 +3,10 @@
  *
  *   key    50 ‖ u64(leaseId)
  *   body   varint ttlSeconds · varint remainingSeconds · varint grantedRevision
- *
- *   key    51 ‖ u64(leaseId) ‖ key        no body: the key is attached to the lease
  */
 import type { Revision } from '../kv';
 import { decodeBody, type RecordSink, type RecordWriter } from './checked-record';
-import { keyOfLeaseAttachment, leaseIdOfKey, NAMESPACE } from './keyspace';
+import { leaseIdOfKey, NAMESPACE } from './keyspace';
 
 /** A lease as it is stored. */
 export interface LeaseRecord {
@@ -37,23 +35,4 @@ export function decodeLease(
     const grantedRevision = body.next() as Revision;
     return { leaseId: leaseIdOfKey(engineKey), ttlSeconds, remainingSeconds, grantedRevision };
   });
-}
-
-/** Attaches a key. */
-export function putAttachment(
-  writer: RecordWriter,
-  sink: RecordSink,
-  leaseId: string,
-  key: Uint8Array,
-): void {
-  writer.key(NAMESPACE.leaseKey).id(leaseId).raw(key).body().putInto(sink);
-}
-
-/** Checks an attachment and reads its key. */
-export function decodeAttachment(
-  location: string,
-  engineKey: Uint8Array,
-  engineValue: Uint8Array,
-): Uint8Array {
-  return decodeBody(location, engineKey, engineValue, () => keyOfLeaseAttachment(engineKey));
 }

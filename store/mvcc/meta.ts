@@ -5,19 +5,18 @@
  *   00 schema      varint version
  *   00 clusterId   id
  *   00 applied     varint index · varint term · varint revision · varint compactRevision ·
- *                  16 bytes state hash · u32 logCrc · u32 link · configuration
- *   00 flushed     varint index · varint term · varint revision · u32 logCrc · u32 link
- *   00 compactDone varint revision: physical compaction has finished for it
+ *                  16 bytes state hash · u32 tablesCrc · u32 link · configuration
+ *   00 flushed     varint index · varint term · varint revision · u32 tablesCrc · u32 link
+ *   00 compactDone varint revision: removal has touched only revisions below it
  *   00 baseRevision varint revision: the initial revision of a cluster restored from a backup;
- *                  nothing up to it is in the revision log
+ *                  it has no events up to that
  *   00 installed   varint index · varint term · configuration: the snapshot that this state was
  *                  received as, until Raft's log has its mark (R44)
  *   00 damaged     text: the error that revealed corruption while this state was in use (S7)
- *   00 sweeping    see `sweep-queue.ts`
  *   00 retention   see `retained-record.ts`
  *   00 grants      see `grants-record.ts`
  *   00 untimed     see `untimed-record.ts`
- *   00 counts      see `counts-record.ts`
+ *   00 index       see `key-index/index-record.ts`
  *   00 unchecked   varint index: the state came as files then, and awaits its check (S75)
  *
  *   configuration  four lists of ids (varint count, 8 bytes each): voters, votersOutgoing,
@@ -29,22 +28,8 @@ import type { Revision } from '../kv';
 import { decodeBody, type BodyReader, type RecordSink, type RecordWriter } from './checked-record';
 import { metaKey, NAMESPACE } from './keyspace';
 
-/** The first layout. Every backup has it, and every hello names it. */
-export const SCHEMA_VERSION = 1;
-
-/**
- * The layout that a state has from its first applied batch on (S60). Each layout only adds kinds of
- * records to the one before, so no record is converted, and no verdict or hash depends on it.
- */
-export const USUAL_SCHEMA_VERSION = 3;
-
-/** The layout of a state that may hold values above the default limit of a request. */
-export const LATEST_SCHEMA_VERSION = 4;
-
-/** Whether this version reads the layout. */
-export function isKnownSchema(schema: number): boolean {
-  return schema >= SCHEMA_VERSION && schema <= LATEST_SCHEMA_VERSION;
-}
+/** The layout of every state and snapshot that this release writes (S60). */
+export const SCHEMA_VERSION = 5;
 
 /** Keys of the meta records. */
 export const META_KEYS = {
@@ -56,10 +41,9 @@ export const META_KEYS = {
   baseRevision: metaKey('baseRevision'),
   installed: metaKey('installed'),
   damaged: metaKey('damaged'),
-  sweeping: metaKey('sweeping'),
   retention: metaKey('retention'),
   unchecked: metaKey('unchecked'),
-  counts: metaKey('counts'),
+  index: metaKey('index'),
   grants: metaKey('grants'),
   untimed: metaKey('untimed'),
 } as const;
@@ -89,7 +73,8 @@ export interface AppliedRecord {
   readonly revision: Revision;
   readonly compactRevision: Revision;
   readonly stateHash: Hash128;
-  readonly logCrc: number;
+  /** See `TableSums.crc`. */
+  readonly tablesCrc: number;
   readonly link: number;
   readonly configuration: Configuration;
 }
@@ -99,7 +84,7 @@ export interface FlushedRecord {
   readonly index: number;
   readonly term: number;
   readonly revision: Revision;
-  readonly logCrc: number;
+  readonly tablesCrc: number;
   readonly link: number;
 }
 
@@ -117,7 +102,7 @@ export function emptyApplied(): AppliedRecord {
     revision: FIRST_REVISION,
     compactRevision: 0 as Revision,
     stateHash: emptyHash128(),
-    logCrc: 0,
+    tablesCrc: 0,
     link: 0,
     configuration: EMPTY_CONFIGURATION,
   };
@@ -129,7 +114,7 @@ export function putApplied(writer: RecordWriter, sink: RecordSink, applied: Appl
   writer.varint(applied.index).varint(applied.term);
   writer.varint(applied.revision).varint(applied.compactRevision);
   for (const lane of applied.stateHash) writer.u32(lane >>> 0);
-  writer.u32(applied.logCrc).u32(applied.link);
+  writer.u32(applied.tablesCrc).u32(applied.link);
   writeConfiguration(writer, applied.configuration);
   writer.putInto(sink);
 }
@@ -142,10 +127,10 @@ export function decodeApplied(location: string, value: Uint8Array): AppliedRecor
     const revision = body.next() as Revision;
     const compactRevision = body.next() as Revision;
     const stateHash = Int32Array.from({ length: 4 }, () => body.u32());
-    const logCrc = body.u32();
+    const tablesCrc = body.u32();
     const link = body.u32();
     const configuration = readConfiguration(body);
-    return { index, term, revision, compactRevision, stateHash, logCrc, link, configuration };
+    return { index, term, revision, compactRevision, stateHash, tablesCrc, link, configuration };
   });
 }
 
@@ -153,7 +138,7 @@ export function decodeApplied(location: string, value: Uint8Array): AppliedRecor
 export function putFlushed(writer: RecordWriter, sink: RecordSink, flushed: FlushedRecord): void {
   startMeta(writer, META_KEYS.flushed);
   writer.varint(flushed.index).varint(flushed.term).varint(flushed.revision);
-  writer.u32(flushed.logCrc).u32(flushed.link).putInto(sink);
+  writer.u32(flushed.tablesCrc).u32(flushed.link).putInto(sink);
 }
 
 /** Checks and reads `flushed`. */
@@ -162,7 +147,7 @@ export function decodeFlushed(location: string, value: Uint8Array): FlushedRecor
     const index = body.next();
     const term = body.next();
     const revision = body.next() as Revision;
-    return { index, term, revision, logCrc: body.u32(), link: body.u32() };
+    return { index, term, revision, tablesCrc: body.u32(), link: body.u32() };
   });
 }
 

@@ -1,10 +1,8 @@
 /**
- * What one member retains below the compact revision (S71). Snapshots do not have this record, and
- * releases up to 0.7.0 ignore it.
+ * What one member retains below the compact revision (S71). Snapshots do not have this record.
  *
  *   key    00 retention
- *   body   varint revision · varint periods · each: varint revision · varint time · varint bytes ·
- *          sweep mark
+ *   body   varint revision · varint periods · each: varint revision · varint time · varint bytes
  *
  * A period's revision and time are the differences to those of the previous one.
  */
@@ -18,8 +16,6 @@ export interface RetainedRecord {
   /** The changes up to this revision may be removed once they are compacted. */
   readonly releasedRevision: number;
   readonly timeline: Timeline;
-  /** Where a member that retains has left the sweeps. Empty if none was due. */
-  readonly sweepMark: Uint8Array;
 }
 
 const ZERO: Period = { revision: 0, timeMs: 0, bytes: 0 };
@@ -28,7 +24,7 @@ const ZERO: Period = { revision: 0, timeMs: 0, bytes: 0 };
 export function putRetained(
   writer: RecordWriter,
   sink: RecordSink,
-  { releasedRevision, timeline, sweepMark }: RetainedRecord,
+  { releasedRevision, timeline }: RetainedRecord,
 ): void {
   writer.key(NAMESPACE.meta).raw(META_KEYS.retention.subarray(1)).body();
   writer.varint(releasedRevision).varint(timeline.length);
@@ -38,7 +34,7 @@ export function putRetained(
     writer.varint(period.bytes);
     previous = period;
   }
-  writer.raw(sweepMark).putInto(sink);
+  writer.putInto(sink);
 }
 
 /** Checks and reads `retention`. */
@@ -52,6 +48,6 @@ export function decodeRetained(location: string, value: Uint8Array): RetainedRec
       return (previous = { revision, timeMs, bytes: body.next() });
     });
     if (first === undefined) throw corrupt(location, 'meta record "retention" has no period');
-    return { releasedRevision, timeline: [first, ...rest], sweepMark: body.rest() };
+    return { releasedRevision, timeline: [first, ...rest] };
   });
 }

@@ -55,6 +55,15 @@ export function pairPicker(wanted: WantedPairs): PairPicker {
   return isInKeyOrder ? new PickerInKeyOrder(wanted) : new SortingPicker(wanted);
 }
 
+/**
+ * Whether a picker needs the values. One that selects a single pair does not, as for a lock, and
+ * the caller then reads that pair's value afterwards.
+ */
+export function picksByValue({ keysOnly = false, limit, selection }: WantedPairs): boolean {
+  if (selection?.sortBy === 'value') return true;
+  return !keysOnly && (limit !== 1 || selection === undefined);
+}
+
 /** Returns a copy of the pair with an empty value, for `keysOnly`. */
 export function withoutValue(keyValue: KeyValue): KeyValue {
   return { ...keyValue, value: EMPTY_BYTES };

@@ -19,7 +19,6 @@ import {
 import { mark } from '../../base/mark';
 import type { Session, WriteId } from '../write-id';
 import type { RecordSink, RecordWriter } from './checked-record';
-import { hashRecord } from './current-column';
 import { sessionKey } from './keyspace';
 import {
   decodeSession,
@@ -27,6 +26,7 @@ import {
   type SessionRecord,
   type WriteOutcome,
 } from './session-record';
+import { hashRecord } from './state-hash';
 
 /** How many new sessions are kept by default, and as many established ones. */
 export const SESSIONS_MAX = 2_048;

@@ -14,23 +14,27 @@ import type { Compare, CountResult, KeyRange, KeyValue, Operation, OperationResu
 import type { Revision, Txn, TxnResult } from '../kv';
 import { holdsFor } from './compare';
 import { checkReadRevision, type KnownRevisions } from './read-revision';
-import { pairPicker } from './selection';
+import { pairPicker, picksByValue } from './selection';
 import { TxnChanges, writtenPair, type Put, type TxnChange } from './txn-changes';
 import { checkTxn } from './txn-check';
 
 type Take = (keyValue: KeyValue) => boolean;
+
+interface Taker {
+  readonly take: Take;
+  readonly keysOnly: boolean;
+}
 
 /** The state that a transaction is evaluated on. Reads fail if it is compacted meanwhile. */
 export interface TxnSource extends KnownRevisions {
   readonly ranges: {
     count(range: KeyRange, revision: Revision): Promise<CountResult>;
     /** Resolves with false if `take` has stopped the walk. */
-    walk(range: KeyRange, revision: Revision, take: Take): Promise<boolean>;
+    walk(range: KeyRange, revision: Revision, take: Take, keysOnly?: boolean): Promise<boolean>;
   };
-  get(key: Uint8Array, revision: Revision): Steps<KeyValue | undefined>;
+  /** With `keysOnly`, here and in a walk, a value may be left out. */
+  get(key: Uint8Array, revision: Revision, keysOnly?: boolean): Steps<KeyValue | undefined>;
   hasLease(leaseId: string): boolean;
-  /** Announces that all current pairs of a range are needed, perhaps in several reads. */
-  prefetch?(range: KeyRange): Steps<void>;
 }
 
 /** What a transaction does, in order. `result` is undefined if it is too large. */
@@ -72,12 +76,16 @@ class Evaluation {
   }
 
   *#txn(txn: Txn): Steps<Extract<OperationResult, { kind: 'txn' }> | StoreError> {
+    const { revision } = this.#source;
     let succeeded = true;
     for (const compare of txn.compare) {
       const { range } = compare;
       succeeded &&=
         'key' in range
-          ? holdsFor(compare, yield* this.#source.get(range.key, this.#source.revision))
+          ? holdsFor(
+              compare,
+              yield* this.#source.get(range.key, revision, compare.target !== 'value'),
+            )
           : yield* this.#holdsForAll(compare, range);
     }
     const results: OperationResult[] = [];
@@ -86,7 +94,7 @@ class Evaluation {
       if ('code' in outcome) return outcome;
       results.push(outcome);
     }
-    const result = { revision: this.#source.revision, succeeded, results };
+    const result = { revision, succeeded, results };
     this.#results.push(result);
     return { kind: 'txn', result };
   }
@@ -106,9 +114,10 @@ class Evaluation {
 
   /** Every key of the range must satisfy the compare. An empty range is one missing key (S24). */
   *#holdsForAll(compare: Compare, range: KeyRange): Steps<boolean> {
-    const { count, isWhole } = yield* this.#walk(range, this.#source.revision, (keyValue) =>
-      holdsFor(compare, keyValue),
-    );
+    const { count, isWhole } = yield* this.#walk(range, this.#source.revision, {
+      take: (keyValue) => holdsFor(compare, keyValue),
+      keysOnly: compare.target !== 'value',
+    });
     return count === 0 ? holdsFor(compare, undefined) : isWhole;
   }
 
@@ -117,7 +126,8 @@ class Evaluation {
     const source = this.#source;
     const { key, leaseId, withPrevious } = put;
     const needsKey = put.ignoreValue === true || put.ignoreLease === true;
-    const found = needsKey || withPrevious ? yield* source.get(key, source.revision) : undefined;
+    const found =
+      needsKey || withPrevious ? yield* source.get(key, source.revision, !withPrevious) : undefined;
     if (needsKey && found === undefined) {
       return storeError(
         'STORE_KEY_NOT_FOUND',
@@ -138,9 +148,9 @@ class Evaluation {
     };
     let deleted = 0;
     for (const range of this.#changes.unchanged(step.range)) {
-      yield* this.#prefetch(range);
       const isTaking = step.withPrevious && this.#bytesLeft >= 0;
-      const count = yield* this.#count(range, this.#source.revision, isTaking ? take : undefined);
+      const taker = isTaking ? { take, keysOnly: false } : undefined;
+      const count = yield* this.#count(range, this.#source.revision, taker);
       if (count > 0) this.#changes.list.push({ kind: 'delete', range, count });
       deleted += count;
     }
@@ -156,24 +166,28 @@ class Evaluation {
     const picker = pairPicker({ ...step, bytesMax: this.#bytesLeft + 1 });
     let isPicking = !step.countOnly && this.#bytesLeft >= 0;
     const pick = (keyValue: KeyValue): boolean => (isPicking = picker.take(keyValue));
-    const needsAll = step.limit === 0 || step.selection !== undefined;
-    if (isLatest && isPicking && needsAll) yield* this.#prefetch(step.range);
+    const keysOnly = !picksByValue(step);
     let count = 0;
     for (const part of isLatest ? this.#changes.withPuts(step.range) : [step.range]) {
       if ('kind' in part) {
         if (isPicking) pick(writtenPair(part, yield* source.get(part.key, revision), this.#main));
         count += 1;
-      } else count += yield* this.#count(part, revision, isPicking ? pick : undefined);
+      } else
+        count += yield* this.#count(
+          part,
+          revision,
+          isPicking ? { take: pick, keysOnly } : undefined,
+        );
     }
-    const picked = picker.finish();
+    const picked = { ...picker.finish() };
+    const [only] = picked.keyValues;
+    if (keysOnly && !step.keysOnly && only !== undefined && only.modRevision !== this.#main) {
+      picked.keyValues = [(yield* source.get(only.key, revision)) as KeyValue];
+    }
     // Only the size can have ended a result before its limit.
     if (picked.more && picked.keyValues.length !== step.limit) this.#bytesLeft = -1;
     for (const keyValue of picked.keyValues) this.#fits(keyValue);
     return { kind: 'range', ...picked, count };
-  }
-
-  *#prefetch(range: RangeOrKey): Steps<void> {
-    if (!('key' in range) && this.#source.prefetch) yield* this.#source.prefetch(range);
   }
 
   /** Adds a pair to the result's size. */
@@ -182,27 +196,26 @@ class Evaluation {
     return this.#bytesLeft >= 0;
   }
 
-  /** Counts the keys of a range, and passes their pairs to `take` until it returns false. */
-  *#count(range: RangeOrKey, revision: Revision, take: Take | undefined): Steps<number> {
+  /** Counts the keys of a range, and passes their pairs on until the taker returns false. */
+  *#count(range: RangeOrKey, revision: Revision, taker: Taker | undefined): Steps<number> {
     if ('key' in range) {
-      const keyValue = yield* this.#source.get(range.key, revision);
+      const keyValue = yield* this.#source.get(range.key, revision, taker?.keysOnly ?? true);
       if (keyValue === undefined) return 0;
-      take?.(keyValue);
+      taker?.take(keyValue);
       return 1;
     }
-    const walked = take && (yield* this.#walk(range, revision, take));
+    const walked = taker && (yield* this.#walk(range, revision, taker));
     if (walked?.isWhole === true) return walked.count;
     return (yield* waitFor(() => this.#source.ranges.count(range, revision))).count;
   }
 
-  *#walk(range: KeyRange, at: Revision, take: Take): Steps<{ count: number; isWhole: boolean }> {
+  *#walk(range: KeyRange, at: Revision, taker: Taker): Steps<{ count: number; isWhole: boolean }> {
     let count = 0;
-    const isWhole = yield* waitFor(() =>
-      this.#source.ranges.walk(range, at, (keyValue) => {
-        count += 1;
-        return take(keyValue);
-      }),
-    );
+    const take: Take = (keyValue) => {
+      count += 1;
+      return taker.take(keyValue);
+    };
+    const isWhole = yield* waitFor(() => this.#source.ranges.walk(range, at, take, taker.keysOnly));
     return { count, isWhole };
   }
 }

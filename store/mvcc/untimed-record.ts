@@ -1,6 +1,5 @@
 /**
- * The revisions whose time one member does not know. Snapshots do not have this record, and
- * releases up to 0.8.0 ignore it.
+ * The revisions whose time one member does not know. Snapshots do not have this record.
  *
  *   key    00 untimed
  *   body   varint judgedRevision · varint currentMs · varint spans · each: varint from · varint to

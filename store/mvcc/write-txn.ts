@@ -1,127 +1,156 @@
 /**
  * The changes of one command: puts and deletes staged under one new revision, numbered from sub 0
- * in order. `commit` writes the revision log and gives the events; without a change it does
- * nothing, and the revision does not move (S23). A key changes at most once (S21).
- *
- * Deletes that are too many to stage only reserve their numbers, and `commit` queues a sweep (S9).
+ * in order. Each gets its record and enters the index at once. Without a change, the revision does
+ * not move (S23). A key changes at most once (S21).
  */
 import { assert } from '../../base/assert';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import type { KeyRange, Revision, WatchEvent } from '../kv';
-import type { CurrentRecord } from './current-column';
-import { putSuperseded } from './history';
-import { leaseAttachmentKey } from './keyspace';
-import { putAttachment } from './lease-record';
-import { loggedChange, putChange, putRevision, type LoggedChange } from './revision-log';
-import type { StagedState } from './staged-state';
-import { putSweep, type SweptRange } from './sweep';
+import { varintLength } from '../../base/encoding/varint';
+import { mark } from '../../base/mark';
+import { ALL_KEYS, asRange } from '../key-range';
+import type { KeyRange, KeyValue, Revision, WatchEvent } from '../kv';
+import { encodeChange, subsOf, type StoredChange } from './change-record';
+import { CRC_BYTES } from './checked-record';
+import type { Version } from './key-index/index-reader';
+import type { StagedEvent, StagedRevision, StagedState } from './staged-state';
 import { writtenPair, type Put } from './txn-changes';
+import { joinRanges } from './txn-needs';
 
 const NO_REVISION = 0 as Revision;
-/** The most that a put and its later delete store beside the value, in all namespaces. */
-const PUT_KEY_COPIES = 4;
-const PUT_OVERHEAD_BYTES = 256;
+
+/** A revision whose events are too many to list. Watches read them from the history (S9). */
+export interface UnlistedRevision {
+  readonly revision: Revision;
+  readonly puts: number;
+  readonly deletes: number;
+  /** They have all changed keys, and are disjoint and in key order. */
+  readonly ranges: readonly KeyRange[];
+}
 
 /** One command's changes. */
 export class WriteTxn {
-  readonly #state: StagedState;
   /** The revision of all changes of this transaction. */
   readonly main: Revision;
-  readonly #changes: LoggedChange[] = [];
-  readonly #events: WatchEvent[] = [];
-  readonly #swept: SweptRange[] = [];
-  #sweptLeaseId = NO_ID;
-  /** Staged and swept changes together. */
-  #count = 0;
+  readonly #state: StagedState;
+  readonly #changeCount: number;
+  readonly #events: StagedEvent[] = [];
+  readonly #deletedRanges: KeyRange[] = [];
+  #sub = 0;
 
-  constructor(state: StagedState) {
+  /** `changeCount` is the number of keys that will be changed. */
+  constructor(state: StagedState, changeCount: number) {
     this.#state = state;
+    this.#changeCount = changeCount;
     this.main = (state.revision + 1) as Revision;
   }
 
-  /** Stages a put that has passed its checks, over the key's current record. */
-  put(put: Put, previous: CurrentRecord | undefined): void {
+  /** Stages a put that has passed its checks. With `ignoreValue`, `kept` has the old value. */
+  put(put: Put, kept: KeyValue | undefined): void {
+    const { main } = this;
+    const sub = this.#sub;
     const state = this.#state;
-    const pair = writtenPair(put, previous?.keyValue, this.main);
-    state.grownBytes += pair.value.length + PUT_KEY_COPIES * put.key.length + PUT_OVERHEAD_BYTES;
-    this.#change(put.key, previous, state.encoders.records.make(pair, this.#count));
+    const replaced = this.#current(put.key);
+    const pair = writtenPair(put, kept ?? replaced?.pair, main);
+    const isLast = sub + 1 === this.#changeCount;
+    const record = this.#write({ kind: 'put', main, sub, isLast, keyValue: pair });
+    const bytes = record.key.length + record.value.length;
+    state.index.put(pair, sub, bytes);
+    state.grownBytes += bytes;
+    const keyValue = ownPair(pair, record.value);
+    this.#events.push({ sub, replaced, event: { kind: 'put', keyValue, previous: undefined } });
   }
 
   /** Deletes a key that exists. */
-  delete(previous: CurrentRecord): void {
-    this.#change(previous.keyValue.key, previous, undefined);
+  delete(key: Uint8Array): void {
+    const { main } = this;
+    const sub = this.#sub;
+    const replaced = this.#current(key);
+    assert(replaced !== undefined, 'a deleted key exists');
+    const change = {
+      kind: 'delete',
+      main,
+      sub,
+      isLast: sub + 1 === this.#changeCount,
+      key,
+    } as const;
+    const record = this.#write(change);
+    this.#state.index.delete(key, change, record.key.length + record.value.length);
+    const keyValue = tombstone(record.value.subarray(1, -CRC_BYTES), main);
+    this.#events.push({ sub, replaced, event: { kind: 'delete', keyValue, previous: undefined } });
   }
 
-  /** Deletes all `count` keys of a range by a sweep. Ranges must not overlap. */
-  sweepRange({ start, end }: KeyRange, count: number): void {
-    if (count > 0) this.#swept.push({ start, end, firstSub: this.#count, count });
-    this.#count += count;
+  /** Deletes the `count` keys of a range or a lease by one record. Yields where a turn is due. */
+  *deleteAll(keys: KeyRange | { readonly leaseId: string }, count: number): Generator<void> {
+    const { index } = this.#state;
+    const isLease = 'leaseId' in keys;
+    mark('keys deleted by one record');
+    this.#deletedRanges.push(isLease ? index.spanOfLease(keys.leaseId) : keys);
+    const change = {
+      kind: 'deleteRange',
+      main: this.main,
+      sub: this.#sub,
+      isLast: this.#sub + count === this.#changeCount,
+      range: isLease ? ALL_KEYS : keys,
+      leaseId: isLease ? keys.leaseId : NO_ID,
+      count,
+    } as const;
+    const record = this.#write(change);
+    const deleted = yield* index.deleteRange(change, record.key.length + record.value.length);
+    assert(deleted === count, 'the keys that were counted are deleted', { deleted, count });
   }
 
-  /** Deletes all `count` keys of a lease by a sweep, as the revision's only change. */
-  sweepLease(leaseId: string, count: number): void {
-    assert(this.#count === 0, 'the keys of a lease have a revision of their own (S45)');
-    this.#sweptLeaseId = leaseId;
-    this.#count = count;
-  }
-
-  /** Writes the revision's log or queues its sweep, and moves the state to it. */
+  /** Moves the state to this revision. */
   commit(): void {
-    if (this.#count === 0) return;
+    assert(this.#sub === this.#changeCount, 'all announced changes are staged');
+    if (this.#sub === 0) return;
     const state = this.#state;
     assert(state.revision + 1 === this.main, 'one transaction commits at a time');
     state.revision = this.main;
-    if (this.#count > this.#changes.length) {
-      this.#queueSweep();
-      return;
-    }
-    state.logCrc = putRevision(state.encoders.writer, state.sink, this.#changes, state.logCrc);
-    state.changes.push({ revision: this.main, events: this.#events });
-    for (const change of this.#changes) state.logged.push(change);
-  }
-
-  #queueSweep(): void {
-    const state = this.#state;
-    const { sink, encoders } = state;
-    for (const change of this.#changes) putChange(encoders.writer, sink, change, this.#count);
-    const sweep = {
-      main: this.main,
-      changeCount: this.#count,
-      ranges: this.#swept.toSorted((a, b) => Buffer.compare(a.start, b.start)),
-      leaseId: this.#sweptLeaseId,
-      puts: this.#changes.map(({ key }) => key),
-    };
-    putSweep(encoders.writer, sink, sweep);
-    state.sweeps = state.sweeps.with(sweep, state.logCrc);
-  }
-
-  #change(key: Uint8Array, previous?: CurrentRecord, record?: CurrentRecord): void {
-    const { main } = this;
-    const sub = this.#count++;
-    const state = this.#state;
-    assert(previous?.keyValue.modRevision !== main, 'a key changes once per transaction (S21)');
-    if (previous !== undefined) {
-      putSuperseded(state.encoders.writer, state.sink, previous, main, sub);
-    }
-    const leaseId = record?.keyValue.leaseId ?? NO_ID;
-    this.#moveLease(key, previous?.keyValue.leaseId ?? NO_ID, leaseId);
-    this.#changes.push(loggedChange({ main, sub, key, previous, record }));
-    this.#events.push({
-      kind: record === undefined ? 'delete' : 'put',
-      keyValue: record?.keyValue ?? tombstone(previous?.keyValue.key ?? key, main),
-      previous: previous?.keyValue,
+    state.revisions.push({
+      revision: this.main,
+      changeCount: this.#changeCount,
+      events: this.#events,
+      deletedRanges: this.#deletedRanges,
     });
-    state.stage(key, previous, record);
   }
 
-  /** A put without a lease detaches the key, and a put with another lease moves it (S45). */
-  #moveLease(key: Uint8Array, from: string, to: string): void {
-    if (from === to) return;
-    const { sink, encoders } = this.#state;
-    if (from !== NO_ID) sink.delete(leaseAttachmentKey(from, key));
-    if (to !== NO_ID) putAttachment(encoders.writer, sink, to, key);
+  #current(key: Uint8Array): Version | undefined {
+    const version = this.#state.index.find(key, this.main);
+    assert(version?.main !== this.main, 'a key changes once per transaction (S21)');
+    return version;
   }
+
+  #write(change: StoredChange): ReturnType<typeof encodeChange> {
+    const { encoders, sink } = this.#state;
+    const record = encodeChange(encoders.changes, change);
+    sink.put(record.key, record.value);
+    this.#sub += subsOf(change);
+    return record;
+  }
+}
+
+/** Describes a staged revision without its events. */
+export function unlisted(staged: StagedRevision): UnlistedRevision {
+  const { revision, changeCount, events, deletedRanges } = staged;
+  const puts = events.filter(({ event }) => event.kind === 'put').length;
+  const keys = events.map(({ event }) => asRange(event.keyValue));
+  const ranges = joinRanges([...deletedRanges, ...keys]);
+  return { revision, puts, deletes: changeCount - puts, ranges };
+}
+
+/** The pair as views on its record, since it outlives its log entry in watch queues (R94). */
+function ownPair(pair: KeyValue, record: Uint8Array): KeyValue {
+  const keyStart = 1 + varintLength(pair.key.length);
+  const valueEnd = record.length - CRC_BYTES;
+  return {
+    key: record.subarray(keyStart, keyStart + pair.key.length),
+    value: record.subarray(valueEnd - pair.value.length, valueEnd),
+    createRevision: pair.createRevision,
+    modRevision: pair.modRevision,
+    version: pair.version,
+    leaseId: pair.leaseId,
+  };
 }
 
 /** The pair in a delete event: only the key and the revision of the deletion. */
