@@ -7,7 +7,7 @@
  * own.
  */
 
-/** `noSpace`: a member is over its quota. `corrupt`: no majority has a verified state. */
+/** `noSpace`: a member's data or index is full. `corrupt`: no majority has a verified state. */
 export type AlarmKind = 'noSpace' | 'corrupt';
 
 /** An alarm, identified by its kind and member. */

@@ -2,7 +2,7 @@
 import type { KeyValue, TxnResult } from './kv';
 
 /** Allowance for a pair's revisions, lengths and framing. */
-const PAIR_OVERHEAD_BYTES = 64;
+export const PAIR_OVERHEAD_BYTES = 64;
 
 /** The estimated encoded size of a pair; 0 for undefined. */
 export function pairBytes(pair: KeyValue | undefined): number {

@@ -325,6 +325,8 @@ export interface MemberStatus {
   readonly address: string;
   /** The cluster's alarms, as this member knows them. */
   readonly alarms: Alarms;
+  /** Under the `noSpace` alarm: a sentence on this member's index, if that lacks memory. */
+  readonly indexCause?: string;
   /** When its state was last rebuilt, in milliseconds since 1970; 0 for never. */
   readonly rebuiltMs: number;
   /** Absent for etcd, and during a rebuild. */

@@ -179,8 +179,6 @@ const MAINTENANCE = {
      * pass, which first writes a copy of a whole piece, and the WAL must be able to grow meanwhile.
      */
     reserveBytes: 256 * MIB,
-    /** Releasing less than this is not worth a pass over the files. */
-    passBytesMin: MIB,
     /** The timeline is stored this often. After a crash, the newest revisions get a later time. */
     saveEveryMs: 10_000,
   },

@@ -13,3 +13,8 @@ export function bufferSizes(retainedBytes: number | 'auto' = 'auto'): {
   const releaseEveryBytes = 1.5 * memory.flushBytes;
   return { memory, retention: { ...DEFAULT_LOG_RETENTION, releaseEveryBytes, retainedBytes } };
 }
+
+/** For a member inside another program: buffers of full size, and an index that fits the process. */
+export function embeddedBudget(): MemoryBudget {
+  return { ...memoryBudget(), indexBytes: bufferSizes().memory.indexBytes };
+}

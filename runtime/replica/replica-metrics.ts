@@ -23,12 +23,8 @@ export interface MeteredReplica {
 /** From 1 ms to 8 s, each bound twice the one before, as etcd has them. */
 const SYNC_BUCKETS = Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i);
 
-/** A metric that is read at each scrape. It has no sample while `read` returns undefined. */
-type Row = readonly [
-  name: string,
-  help: string,
-  read: (figures: ReplicaFigures) => number | undefined,
-];
+/** A metric that is read at each scrape. */
+type Row = readonly [name: string, help: string, read: (figures: ReplicaFigures) => number];
 
 const GAUGES: readonly Row[] = [
   ['etcd_server_has_leader', '1 if a leader is known.', (f) => Number(f.hasLeader)],
@@ -59,6 +55,16 @@ const GAUGES: readonly Row[] = [
     (f) => f.slowWatchers,
   ],
   ['etcd_server_quota_backend_bytes', 'Storage quota in bytes.', (f) => f.quotaBytes],
+  [
+    'keelson_store_index_bytes',
+    'Memory of the index of keys, with room for deleting them all.',
+    (f) => f.indexBytes,
+  ],
+  [
+    'keelson_store_index_budget_bytes',
+    'Memory of the index at which this member raises the noSpace alarm.',
+    (f) => f.indexBudgetBytes,
+  ],
   ['keelson_raft_term', 'Current Raft term.', (f) => f.term],
   [
     'keelson_wal_disk_is_healthy',
@@ -74,8 +80,8 @@ const GAUGES: readonly Row[] = [
 
 /** etcd's size metrics. All are equal, since space is reclaimed without defragmentation. */
 const SIZES = [
-  ['etcd_mvcc_db_total_size_in_bytes', 'Approximate database size on disk.'],
-  ['etcd_mvcc_db_total_size_in_use_in_bytes', 'Approximate database size in use.'],
+  ['etcd_mvcc_db_total_size_in_bytes', 'Size that counts against the quota.'],
+  ['etcd_mvcc_db_total_size_in_use_in_bytes', 'The same, since no space is left to defragment.'],
   ['etcd_debugging_mvcc_db_total_size_in_bytes', 'The same, under its name up to etcd 3.4.'],
 ] as const;
 
@@ -178,10 +184,7 @@ export class ReplicaMetrics {
     const publishNetwork = networkMetrics(registry, memberId);
     return async () => {
       const figures = replica.figures();
-      for (const { metric, read } of [...gauges, ...counters]) {
-        const value = read(figures);
-        if (value !== undefined) metric.set([], value);
-      }
+      for (const { metric, read } of [...gauges, ...counters]) metric.set([], read(figures));
       registry.removeSeries((name) => name === LAG);
       for (const [id, entries] of figures.lags) lags.set([asEtcdId(id)], entries);
       publishNetwork(traffic(), replica.peers());

@@ -10,22 +10,34 @@ import type { CommandBody } from './command';
 /** What a client's command does to the keys; undefined for what no alarm concerns. */
 type Effect = 'grows' | 'writes' | undefined;
 
-/** The error for a command that these alarms reject; undefined if it is allowed. */
-export function refusedByAlarms(alarms: Alarms, body: CommandBody): StoreError | undefined {
+/**
+ * The error for a command that these alarms reject; undefined if it is allowed. `indexCause` is the
+ * member's own, and changes only the message.
+ */
+export function refusedByAlarms(
+  alarms: Alarms,
+  body: CommandBody,
+  indexCause?: () => string | undefined,
+): StoreError | undefined {
   if (alarms.length === 0) return undefined;
   const effect = effectOf(body);
   if (effect === undefined) return undefined;
   if (hasAlarm(alarms, 'corrupt')) return disagreement('write');
-  return effect === 'grows' ? quotaExceeded(alarms) : undefined;
+  return effect === 'grows' ? quotaExceeded(alarms, indexCause?.()) : undefined;
 }
 
 /** The error under a NOSPACE alarm. */
-export function quotaExceeded(alarms: Alarms): StoreError {
+export function quotaExceeded(alarms: Alarms, indexCause?: string): StoreError {
   const full = alarms.filter(({ kind }) => kind === 'noSpace').map(({ memberId }) => memberId);
+  const remedy =
+    indexCause === undefined
+      ? 'Delete data, and writes resume within seconds, or raise --quota-bytes. keelson status ' +
+        'tells if a member lacks memory instead'
+      : `This member is short of memory: ${indexCause}. Delete keys, and writes resume within ` +
+        'seconds, or give the members more memory';
   const message =
-    `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). Delete data, and writes ` +
-    'resume within seconds, or raise --quota-bytes. keelson du shows what fills the store. ' +
-    'Disarm an alarm that was raised by hand';
+    `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). ${remedy}. keelson du shows ` +
+    'what fills the store. Disarm an alarm that was raised by hand';
   return storeError('STORE_NO_SPACE', message);
 }
 

@@ -76,6 +76,8 @@ export interface AssemblyOptions {
   readonly holdLog?: (index: number) => Cancel;
   /** A summary of the log; absent without one. */
   readonly history?: () => Uint8Array;
+  /** See `MemberStatus.indexCause`; absent without a memory budget. */
+  readonly indexCause?: () => string | undefined;
   readonly askLeader: AskLeader;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
@@ -216,6 +218,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     random: random.fork('leases'),
     leaseTtlSecondsMin: Math.ceil((1.5 * electionTimeoutMs) / 1_000),
     onDamage,
+    indexCause: options.indexCause,
     askLeader: (ask) => options.askLeader(ask),
     status: () => options.status(),
     transfer: (targetId) => options.transfer(targetId),

@@ -1,6 +1,5 @@
 /** The parts of a replica, joined around its opened log and state. */
 import { deferred } from '../../base/async/deferred';
-import { ADDRESS_LENGTH_MAX, hostsOf } from '../../base/peer-address';
 import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
 import type { Network } from '../../base/ports/network';
@@ -10,6 +9,7 @@ import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import type { LogMarks } from '../founding';
 import { isMeantToVote } from '../member-id';
+import { memoryBudget } from '../memory-budget';
 import { LATEST_SCHEMA_VERSION, SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type MemberKeys } from '../wire';
 import { Applier } from './applier';
@@ -18,6 +18,7 @@ import { Completeness } from './completeness';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
+import { announcedAddress } from './membership/announced-address';
 import type { AuthEvidence } from './membership/auth-evidence';
 import { AuthHearing } from './membership/auth-hearing';
 import { AuthSpread } from './membership/auth-spread';
@@ -95,6 +96,7 @@ export interface Opened {
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { config, clock, random, logger = nullLogger } = options;
   const { memberId, quotaBytes = QUOTA_BYTES, historyKeptMs = HISTORY_KEPT_MS } = config;
+  const { indexBytes } = config.memory ?? memoryBudget();
   const { state, wal, clientUrls, keys, evidence } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
@@ -238,11 +240,17 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logEnd: { index: wal.log.lastIndex(), term: wal.log.termAt(wal.log.lastIndex()) ?? 0 },
     holdLog: (index) => node.holdLog(index),
     history: () => encodeHistory(node.guard.own()),
+    indexCause: (): string | undefined => jobs.space.indexCause,
     askLeader: (ask) => link.ask(ask),
     status: async () => {
       const status = await memberStatus(config, node, opened, foundings);
       const authentication = spread.report(completeness.lacksUsers());
-      return { ...status, ...(authentication && { authentication }) };
+      const { indexCause } = jobs.space;
+      return {
+        ...status,
+        ...(authentication && { authentication }),
+        ...(indexCause && { indexCause }),
+      };
     },
     transfer: (targetId) => transferLeadership(node, targetId),
     membership: (submit) =>
@@ -297,6 +305,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     clock,
     logger,
     quotaBytes,
+    indexBytes,
     undeleteKeptMs: config.undeleteKeptMs ?? 0,
     otherCopies: otherCopiesFinder(options),
     eraseLog: logEraser(options, wal, node.eraseLog),
@@ -351,6 +360,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     proposer,
     state,
     quotaBytes,
+    indexBytes,
     assembled,
     applier,
     server,
@@ -380,26 +390,5 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     failed,
     fail,
     removed,
-  };
-}
-
-/**
- * Where a member with separate ports tells its peers to dial it (N12). After its address has
- * changed, it still listens at that of its start, unless it missed the change while it was down.
- */
-function announcedAddress(
-  { config, peerUrlsOf }: ReplicaOptions,
-  state: ReplicaState,
-): (() => string) | undefined {
-  if (config.announcesAddress === true) return () => config.address;
-  if (peerUrlsOf === undefined) return undefined;
-  const listed = (): string =>
-    state.current.members().members.get(config.memberId)?.address ?? config.address;
-  const atStart = listed();
-  return () => {
-    const address = listed();
-    if (address === atStart) return address;
-    const both = [...new Set([...hostsOf(atStart), address].flatMap(peerUrlsOf))].join();
-    return both.length > ADDRESS_LENGTH_MAX ? address : both;
   };
 }

@@ -9,6 +9,7 @@ import type { Revision } from '../kv';
 import type { KvServer, RequestCount } from '../wire';
 import type { Applier } from './applier';
 import type { AssembledStore } from './assemble-store';
+import { indexBytesOf } from './maintenance/fill';
 import type { ReplicaState } from './replica-state';
 
 /** A point-in-time sample of a replica's figures. */
@@ -34,6 +35,9 @@ export interface ReplicaFigures {
   /** The keys that this member has put and deleted since it started. */
   readonly changedKeys: Readonly<Applier['changedKeys']>;
   readonly quotaBytes: number;
+  /** What the index counts against its memory budget, and that budget. */
+  readonly indexBytes: number;
+  readonly indexBudgetBytes: number;
   readonly watchers: number;
   /** Watchers that are catching up or blocked. */
   readonly slowWatchers: number;
@@ -59,6 +63,7 @@ export interface FiguresParts {
   readonly proposer: Proposer;
   readonly state: ReplicaState;
   readonly quotaBytes: number;
+  readonly indexBytes: number;
   readonly assembled: Pick<AssembledStore, 'load'>;
   readonly applier: Applier;
   readonly server: KvServer;
@@ -101,6 +106,8 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       keys: state.current.index.keys,
       changedKeys: { ...applier.changedKeys },
       quotaBytes,
+      indexBytes: indexBytesOf(state.current.index),
+      indexBudgetBytes: parts.indexBytes,
       hasState: voters.length > 0,
       isReceivingSnapshot: state.isReceiving,
       disk,

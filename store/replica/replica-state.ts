@@ -35,13 +35,16 @@ export interface ServedState {
 /** For a reader that waits between its reads: each goes to the state that is current then. */
 export function following(
   state: ServedState,
-): Pick<StateStore, 'ranges' | 'events' | 'revision' | 'compactRevision'> {
+): Pick<StateStore, 'ranges' | 'events' | 'index' | 'revision' | 'compactRevision'> {
   return {
     get ranges() {
       return state.current.ranges;
     },
     get events() {
       return state.current.events;
+    },
+    get index() {
+      return state.current.index;
     },
     revision: () => state.current.revision(),
     compactRevision: () => state.current.compactRevision(),

@@ -2,7 +2,7 @@
 import type { MemberId, RaftNode } from '../../raft';
 import type { MemberStatus, TransferResult } from '../kv';
 import { SCHEMA_VERSION } from '../mvcc';
-import { databaseBytesOf } from './maintenance/fill';
+import { databaseBytesOf } from './maintenance/fill-meter';
 import type { FoundingCheck } from './membership/founding-check';
 import type { ReplicaConfig } from './replica-options';
 import type { ReplicaState } from './replica-state';

@@ -84,6 +84,7 @@ export interface ReplicatedStoreOptions {
   readonly onDamage: (error: StoreError) => void;
   /** Runs a call on the leader, here or elsewhere, and retries it if the leader changes. */
   readonly askLeader: AskLeader;
+  readonly indexCause?: (() => string | undefined) | undefined;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
   readonly membership: Membership;
@@ -109,13 +110,8 @@ export class ReplicatedStore implements ServedStore {
     this.#options = options;
     this.membership = options.membership;
     this.turns = options.turns;
-    const { leases, state, proposals, caller } = options;
-    this.#writes = new ClientWrites({
-      state,
-      proposals,
-      caller,
-      checked: (read) => this.#checked(read),
-    });
+    const { leases, state } = options;
+    this.#writes = new ClientWrites({ ...options, checked: (read) => this.#checked(read) });
     this.atLeader = new LeaderLeases({
       keeper: leases,
       revision: () => state.current.revision(),
@@ -179,7 +175,7 @@ export class ReplicatedStore implements ServedStore {
     refuse(checkTxnLimits(txn, limits, attempt));
     if (isReadOnly(txn))
       return counted(txn, attempt, await this.#read(attempt, (served) => served.read(txn)));
-    if (!isAlwaysBounded(txn)) await this.#checked(prepareTxn(txn, state, attempt));
+    if (!isAlwaysBounded(txn, state.current)) await this.#checked(prepareTxn(txn, state, attempt));
     const body = { kind: 'txn', txn } as const;
     let result = await this.#writes.submit(body, attempt);
     // Apply leaves a result that is too large for it to the proposer.

@@ -39,7 +39,7 @@ function keyOf({ key, keyBase64 }: UsageRow): string {
 
 function* notes({ member, revision, compactableBytes, total }: UsageReport): Generator<string> {
   if (member)
-    yield `The whole store takes ${size(member.diskBytes)} on the disk of ${member.name}.`;
+    yield `The whole store takes ${size(member.diskBytes)} of the quota of ${member.name}.`;
   if (member?.hasLeader === false) yield 'That member has no leader, so its data may be stale.';
   const later = total.historyBytes - compactableBytes;
   const more = later > 0 ? `, and a later one ${size(later)} more` : '';

@@ -31,6 +31,8 @@ export interface StatusRow {
   readonly lag: number | null;
   /** The alarms of the whole cluster, as this member knows them. */
   readonly alarms: Alarms;
+  /** Under the `noSpace` alarm, if this member's index lacks memory. */
+  readonly indexCause?: string;
   /** When its damaged state was last replaced by another member's; ISO 8601, null for never. */
   readonly rebuilt: string | null;
   /** Null for etcd, and during a rebuild. */
@@ -201,7 +203,13 @@ export function alarmLines(responses: readonly EndpointStatus[]): readonly strin
         'majority agrees'
       );
     }
-    const name = statuses.find((status) => status.memberId === memberId)?.name ?? memberId;
+    const { name = memberId, indexCause } = statuses.find((it) => it.memberId === memberId) ?? {};
+    if (indexCause !== undefined) {
+      return (
+        `ALARM: NOSPACE: ${name} is short of memory: ${indexCause}; delete keys (see keelson du), ` +
+        'or give it more memory'
+      );
+    }
     return `ALARM: NOSPACE: ${name} exceeded its quota; delete data (see keelson du), or raise --quota-bytes`;
   };
   return [...new Set(statuses.flatMap(({ alarms }) => alarms.map(lineOf)))];
@@ -226,7 +234,7 @@ function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'bac
     };
   }
   const { role, term, commitIndex, appliedIndex, revision, databaseBytes } = response.status;
-  const { rebuiltMs, undeleteFromMs, format = null } = response.status;
+  const { rebuiltMs, undeleteFromMs, indexCause, format = null } = response.status;
   return {
     name: response.status.name,
     role,
@@ -237,6 +245,7 @@ function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'bac
     databaseBytes,
     address: response.address,
     alarms: response.status.alarms,
+    ...(indexCause !== undefined && { indexCause }),
     rebuilt: rebuiltMs === 0 ? null : new Date(rebuiltMs).toISOString(),
     format,
     undeleteFrom: undeleteFromMs === undefined ? null : reachText(undeleteFromMs),

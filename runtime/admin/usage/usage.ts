@@ -21,7 +21,7 @@ export interface UsageReport extends UsageSummary {
   /** No later change counts. History that is compacted during the scan may be missing. */
   readonly revision: number;
   readonly compactRevision: number;
-  /** The member that was read; absent for a backup. `diskBytes` covers its whole state. */
+  /** The member that was read; absent for a backup. `diskBytes` is its `databaseBytes`. */
   readonly member?: {
     readonly name: string;
     readonly diskBytes: number;

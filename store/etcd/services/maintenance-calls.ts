@@ -97,6 +97,7 @@ function shownStatus(status: MemberStatus): Partial<Of<typeof Maintenance.status
     errors: [
       ...(leaderId === undefined ? [refusal('noLeader').message] : []),
       ...alarms.map(shownAlarm),
+      ...(status.indexCause === undefined ? [] : [`short of memory: ${status.indexCause}`]),
     ],
   };
 }

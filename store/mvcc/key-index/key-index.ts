@@ -81,6 +81,12 @@ export class KeyIndex extends IndexReader {
     return this.#measured.bytes + this.history.memoryBytes + this.leases.memoryBytes;
   }
 
+  /** About how much of {@link memoryBytes} is for deleted keys. It takes time for each page. */
+  deletedKeysBytes(): number {
+    const share = ({ length, live }: KeyPage): number => (length === 0 ? 0 : 1 - live / length);
+    return this.list.pages.reduce((sum, page) => sum + share(page) * page.memoryBytes, 0);
+  }
+
   /** Whether {@link prune} has something to do. */
   get hasPrunable(): boolean {
     const { first } = this.history;

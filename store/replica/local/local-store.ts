@@ -11,7 +11,7 @@ import { tuningWith } from '../../tuning';
 import type { ServedStore } from '../../wire';
 import { Applier } from '../applier';
 import { assembleStore } from '../assemble-store';
-import { databaseBytesOf } from '../maintenance/fill';
+import { databaseBytesOf } from '../maintenance/fill-meter';
 import { localMembership } from './local-membership';
 import { LocalProposer } from './local-proposer';
 

@@ -1,8 +1,8 @@
 /**
- * Drops all history while the `noSpace` alarm is raised (S27), however compaction is configured.
+ * Compacts as much history as clears the `noSpace` alarm (S27), however compaction is configured.
  * A deleted value takes space until it is compacted, and a full store writes no revisions that
- * would push it out of the retained history. The last seconds are kept: a cache that lost
- * its watch during the deletes would have to list everything again.
+ * would push it out of the history. If the live keys alone are too much, all history stays. So do
+ * the last seconds: a cache that lost its watch during the deletes would have to list everything.
  */
 import { hasCode } from '../../../base/error';
 import type { Logger } from '../../../base/ports/logger';
@@ -11,10 +11,13 @@ import type { CommandBody } from '../../command';
 import { isStoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { ServedState } from '../replica-state';
+import type { FillMeter } from './fill-meter';
 import type { Job } from './scheduler';
 
 export interface AlarmCompactorOptions {
+  readonly memberId: string;
   readonly state: ServedState;
+  readonly meter: FillMeter;
   readonly alarms: () => Alarms;
   readonly logger: Logger;
   readonly isLeader: () => boolean;
@@ -23,7 +26,10 @@ export interface AlarmCompactorOptions {
 
 const KEPT_STEPS = 4;
 
-/** Compacts the history while a NOSPACE alarm is raised. Only the leader proposes. */
+/**
+ * The member that has raised the alarm proposes, since only it knows its capacity. So does a leader
+ * that is as full, for the alarm of an earlier release's follower.
+ */
 export class AlarmCompactor implements Job {
   readonly #options: AlarmCompactorOptions;
   /** The revision at each of the last steps, newest first. */
@@ -34,14 +40,15 @@ export class AlarmCompactor implements Job {
   }
 
   async step(): Promise<void> {
-    const { state, alarms, isLeader } = this.#options;
-    const now = state.current.revision();
-    const compacted = state.current.compactRevision();
-    const revision = this.#seen[KEPT_STEPS - 1];
-    this.#seen = [now, ...this.#seen].slice(0, KEPT_STEPS);
+    const { memberId, state, meter, alarms, isLeader } = this.#options;
+    const oldRevision = this.#seen[KEPT_STEPS - 1] ?? 0;
+    this.#seen = [state.current.revision(), ...this.#seen].slice(0, KEPT_STEPS);
+    if (!hasAlarm(alarms(), 'noSpace', isLeader() ? undefined : memberId)) return;
+    const needed = (await meter.measure())?.revisionClearing();
+    if (needed === undefined || needed <= state.current.compactRevision()) return;
     // Under the alarm, compacting the current revision moves the compact revision one above it.
-    if (revision === undefined || compacted >= revision + Number(revision === now)) return;
-    if (hasAlarm(alarms(), 'noSpace') && isLeader()) await this.#compact(revision);
+    const revision = Math.min(needed, state.current.revision()) as Revision;
+    if (revision <= oldRevision) await this.#compact(revision);
   }
 
   async #compact(revision: Revision): Promise<void> {

@@ -27,22 +27,26 @@ export class AlarmKeeper {
 
   /**
    * Proposes the change, unless the alarm is already in that state. Callers repeat this
-   * periodically, which retries a proposal that failed, for example without a leader.
+   * periodically, which retries a proposal that failed, for example without a leader. The
+   * `cause` is for the log.
    */
-  set(alarm: Alarm, isRaised: boolean): void {
+  set(alarm: Alarm, isRaised: boolean, cause?: string): void {
     const { alarms, submit, logger, fail } = this.#options;
     if (this.#isProposing || hasAlarm(alarms(), alarm.kind, alarm.memberId) === isRaised) return;
     this.#isProposing = true;
     const { kind, memberId } = alarm;
-    const hint = isRaised &&
-      kind === 'noSpace' && { hint: 'keelson du shows what fills the store' };
+    const why = isRaised &&
+      kind === 'noSpace' && {
+        cause: cause ?? 'its data exceeds the quota',
+        hint: 'keelson du shows what fills the store',
+      };
     submit({ kind: 'alarm', alarm, isRaised })
       .then(
         () =>
           logger.warn(isRaised ? 'raised an alarm' : 'cleared an alarm', {
             kind,
             memberId,
-            ...hint,
+            ...why,
           }),
         (error: unknown) => {
           if (!isStoreError(error)) fail(error);

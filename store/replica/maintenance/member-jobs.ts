@@ -16,13 +16,14 @@ import {
   verificationJob,
   type CheckOptions,
 } from './check-jobs';
+import { FillMeter } from './fill-meter';
 import type { EraseLog, FindOtherCopies } from './other-copies';
+import { OvertakeJob } from './overtake-job';
 import { ReleaseJob } from './release-job';
 import type { MaintenanceScheduler } from './scheduler';
 import { SpaceKeeper } from './space-keeper';
 import { StateComparison } from './state-comparison';
 import { backlogJob, idleFlushJob } from './state-jobs';
-import { TightDiskJob } from './tight-disk-job';
 
 /** The state, settings and callbacks of a member's jobs. */
 export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
@@ -31,6 +32,8 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly location: string;
   readonly state: ReplicaState;
   readonly quotaBytes: number;
+  /** The memory budget of the index. */
+  readonly indexBytes: number;
   readonly undeleteKeptMs: number;
   readonly otherCopies: FindOtherCopies;
   /** Absent if the state has no log. */
@@ -49,6 +52,7 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
 /** How other parts of a member report to its jobs. */
 export interface MemberJobs {
   readonly comparison: Pick<StateComparison, 'receive' | 'applied'>;
+  readonly space: Pick<SpaceKeeper, 'indexCause'>;
 }
 
 /** Creates the jobs, which run until the scheduler stops. */
@@ -73,13 +77,15 @@ export function addMemberJobs(
   // Before the first write, if the start has found damage.
   damage.review();
   const checks = { ...options, onCorruption, onWhole };
+  const meter = new FillMeter(state, options);
+  const space = new SpaceKeeper({ ...options, alarms, meter });
   scheduler.add({
-    ...new SpaceKeeper({ ...options, alarms }).jobs(),
-    alarmCompaction: new AlarmCompactor({ ...options, alarms: automatic }),
+    ...space.jobs(),
+    alarmCompaction: new AlarmCompactor({ ...options, meter, alarms: automatic }),
     // A comparison that a sole voter makes with itself would clear its alarm.
     comparison: { step: () => (damage.isSuspected ? damage.review() : comparison.step()) },
-    release: new ReleaseJob(options),
-    tightDisk: new TightDiskJob(state, options.logger),
+    release: new ReleaseJob({ ...options, meter }),
+    overtake: new OvertakeJob({ ...options, meter, alarms: automatic }),
     verification: verificationJob(options),
     idleFlush: idleFlushJob(state),
     backlog: backlogJob(state, options.commitIndex),
@@ -87,5 +93,5 @@ export function addMemberJobs(
     receivedCheck: receivedCheckJob(checks),
     scrub: scrubJob(checks),
   });
-  return { comparison };
+  return { comparison, space };
 }

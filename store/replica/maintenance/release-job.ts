@@ -1,16 +1,17 @@
-/** Releases retained history when it is old enough, or when its space is needed (S71). */
+/** Releases retained history when it is old enough, or when its space or memory is needed (S71). */
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { StateStore } from '../../state';
-import { oldestWithin, revisionBy } from '../../timeline';
+import { revisionBy } from '../../timeline';
 import type { ServedState } from '../replica-state';
-import { databaseBytesOf } from './fill';
+import type { FillMeter } from './fill-meter';
 import type { Job } from './scheduler';
 
 /** The limits and dependencies of a {@link ReleaseJob}. */
 export interface ReleaseJobOptions {
   readonly state: ServedState;
+  readonly meter: FillMeter;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly undeleteKeptMs: number;
@@ -21,7 +22,7 @@ export interface ReleaseJobOptions {
 }
 
 const QUOTA_SHARE = 0.25;
-/** With the state's own data it stays within this share, below where a pass would be forced. */
+/** With the state's own data and index it stays within this share, well below the alarm. */
 const FILLED_SHARE = 0.8;
 /** The share of the disk's spare space beyond a reserve. */
 const FREE_SHARE = 0.25;
@@ -59,28 +60,30 @@ export class ReleaseJob implements Job {
   }
 
   async #oldestFitting(state: StateStore): Promise<number> {
-    const { quotaBytes } = this.#options;
+    const { quotaBytes, meter } = this.#options;
     const free = await state.reclaimer.lastingSpareBytes();
-    if (state !== this.#options.state.current) return 0;
-    const room = FILLED_SHARE * quotaBytes - (await databaseBytesOf(state));
+    const fill = await meter.measure();
+    if (fill === undefined || state !== this.#options.state.current) return 0;
+    const room = FILLED_SHARE * quotaBytes - fill.dataBytes;
     const diskRoom = FREE_SHARE * (free - state.tuning.retained.reserveBytes);
-    const bytesMax = Math.min(QUOTA_SHARE * quotaBytes, room, diskRoom);
-    return oldestWithin(state.retainer.timeline(), state.compactRevision(), bytesMax);
+    const bytesMax = Math.max(0, Math.min(QUOTA_SHARE * quotaBytes, room, diskRoom));
+    const { history } = state.index;
+    const compactRevision = state.compactRevision();
+    const forBytes = history.revisionLeaving(history.bytesFrom(compactRevision) + bytesMax);
+    const firstKept = Math.max(forBytes, fill.indexRevision(FILLED_SHARE) ?? Infinity);
+    return firstKept >= compactRevision ? compactRevision : firstKept - 1;
   }
 
-  #releasedEarly({ retainer, tuning }: StateStore): void {
+  #releasedEarly({ retainer }: StateStore): void {
     const { clock, logger } = this.#options;
     mark('retained history gave way');
-    // Only a pass frees the space. A limit that merely holds the size steady needs none.
-    if (
-      retainer.size.peakBytes >= Math.max(tuning.retained.passBytesMin, 2 * retainer.size.bytes)
-    ) {
-      retainer.passes.wanted ??= { mode: 'reclaim', revision: retainer.removableBelow };
-    }
     if (clock.monotonicMs() < this.#nextLogMs) return;
     this.#nextLogMs = clock.monotonicMs() + LOG_EVERY_MS;
-    logger.info('keeping deleted data for less than the set time, to spare the quota or the disk', {
-      reachSeconds: Math.round((clock.wallMs() - retainer.reachMs()) / 1_000),
-    });
+    logger.info(
+      'keeping deleted data for less than the set time, to spare the quota, the memory or the disk',
+      {
+        reachSeconds: Math.round((clock.wallMs() - retainer.reachMs()) / 1_000),
+      },
+    );
   }
 }

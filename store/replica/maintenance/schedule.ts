@@ -6,11 +6,10 @@ export type JobName =
   | 'alarmCompaction'
   | 'comparison'
   | 'release'
-  | 'tightDisk'
+  | 'overtake'
   | 'verification'
-  | 'quotaReclaim'
   | 'compaction'
-  | 'wasteReclaim'
+  | 'reclaim'
   | 'erasure'
   | 'backlog'
   | 'storedIndex'
@@ -48,12 +47,11 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   alarmCompaction: { delayMs: SECOND_MS },
   comparison: { delayMs: SECOND_MS, runsWhenDamaged: true },
   release: { delayMs: SECOND_MS },
-  tightDisk: { delayMs: SECOND_MS, retryMs: SECOND_MS },
+  overtake: { delayMs: SECOND_MS },
   // The engine begins it at the start. A reclaim waits for it, since its links keep old tables.
   verification: { delayMs: 0, retryMs: SECOND_MS },
-  quotaReclaim: { delayMs: 0, waitsFor: ['wasteReclaim'], aborts: SCRUBS },
   compaction: { delayMs: 0 },
-  wasteReclaim: { delayMs: 0, waitsFor: ['quotaReclaim'] },
+  reclaim: { delayMs: 0 },
   erasure: { delayMs: 0, aborts: SCRUBS },
   // Reading the whole state would slow the entries that follow a snapshot.
   backlog: { delayMs: 0 },

@@ -1,7 +1,7 @@
 /**
- * Enforces one member's quota (S27). Over the quota it raises the alarm that makes all members
- * reject growth, and clears it when there is room. LevelDB frees the space of removed records only
- * when it rewrites their files, so this triggers a rewrite when it is worthwhile.
+ * Keeps one member within its quota and its memory budget (S27). Beyond either it raises the alarm
+ * that makes all members reject growth, and clears it when there is room. It also runs the passes
+ * over the files that free the space of removed records.
  */
 import { backoff } from '../../../base/backoff';
 import { hasCode } from '../../../base/error';
@@ -13,6 +13,9 @@ import type { ReclaimMode, StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
 import type { AlarmKeeper } from './alarm-keeper';
 import { ErasureJob, type ErasureOptions } from './erasure-job';
+import { ROOM, type Fill } from './fill';
+import type { FillMeter } from './fill-meter';
+import { isWasteful, threatensQuota } from './reclaim-rule';
 import type { Job, Jobs, StepControl } from './scheduler';
 
 /** The quota and dependencies of a {@link SpaceKeeper}. */
@@ -22,43 +25,22 @@ export interface SpaceKeeperOptions extends ErasureOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly alarms: AlarmKeeper;
+  readonly meter: FillMeter;
   readonly quotaBytes: number;
 }
 
-/** The alarm clears below this share of the quota, so that it does not flap. */
-const ROOM = 0.9;
-/** A full rewrite is worth it once the state is this many times the size of its data. */
-const GROWTH = 1.5;
-/** `GROWTH` counts only if more than this share was removed. Otherwise there is little to free. */
-const BLOAT_SHARE = 0.1;
-/**
- * A rewrite is also worth it once this share was removed: LevelDB never merges files that no write
- * touches.
- */
-const REMOVED_SHARE = 0.5;
-/**
- * A state that stays over the quota is rewritten in full, since a reader may have pinned what was
- * deleted: soon after a compaction, and then at doubling intervals.
- */
-const REWRITE_SOON_MS = 2_000;
-const REWRITE_INTERVAL_MS = { first: REWRITE_SOON_MS, max: 60_000 };
-/** A further rewrite also waits this many times as long as the last took, for large states. */
-const REST_FACTOR = 3;
-/** The pause before a retry doubles up to this multiple. Each retry may abort a scrub. */
+/** The pause before a retry doubles up to this multiple. */
 const RETRY_FACTOR_MAX = 32;
 
 /** A pass that is due or running. */
 interface Pass {
   readonly mode: ReclaimMode;
-  /** Over the quota, or to erase: the pass then aborts a scrub that pins the old files. */
-  readonly isUrgent: boolean;
   /** Under the alarm, a pass that may fill the disk is better than none. */
   readonly isForced: boolean;
 }
 
 /** A pass that has not finished. */
-interface Retry {
-  readonly mode: ReclaimMode;
+interface Retry extends Pass {
   readonly atMs: number;
   readonly failures: number;
   /** What the retainer wanted then. A newer wish does not wait. */
@@ -70,93 +52,74 @@ export class SpaceKeeper {
   readonly #options: SpaceKeeperOptions;
   readonly #erasure: ErasureJob;
   #pass: Pass | 'none' | 'ended' = 'none';
-  /** The least size on disk since the last pass. */
-  #bytesAfterReclaim = Infinity;
-  /** As of the last pass. What an earlier run has compacted may not be reclaimed yet. */
-  #compactDone = 0;
-  /** The state's counters as of the last pass. */
-  #removedBytes = 0;
-  #rewriteAtMs: number;
-  #furtherRewrites = 0;
+  #indexCause: string | undefined;
   #retry: Retry | undefined;
 
   constructor(options: SpaceKeeperOptions) {
     this.#options = options;
     this.#erasure = new ErasureJob(options);
-    this.#rewriteAtMs = options.clock.monotonicMs() + REWRITE_SOON_MS;
+  }
+
+  /** See `Fill.indexCause`. Undefined without an alarm that some member has raised. */
+  get indexCause(): string | undefined {
+    return hasAlarm(this.#options.alarms.alarms, 'noSpace') ? this.#indexCause : undefined;
   }
 
   jobs(): Jobs {
-    const passJob = (isUrgent: boolean): Job => ({
-      isDue: () => typeof this.#pass === 'object' && this.#pass.isUrgent === isUrgent,
+    const reclaim: Job = {
+      isDue: () => typeof this.#pass === 'object',
       step: (control) => this.#run(this.#pass as Pass, control),
-    });
+    };
     const quota: Job = { step: ({ signal }) => this.#look(signal) };
-    const erasure = this.#erasure;
-    return { quota, quotaReclaim: passJob(true), wasteReclaim: passJob(false), erasure };
+    return { quota, reclaim, erasure: this.#erasure };
   }
 
   async #look(signal: AbortSignal): Promise<void> {
-    const { memberId, alarms, quotaBytes } = this.#options;
-    const state = this.#options.state.current;
+    const { memberId, state, alarms, meter } = this.#options;
+    const { reclaimer, tuning } = state.current;
     const isReclaimed = this.#pass === 'ended';
-    const diskBytes = await state.sizeBytes();
-    if (signal.aborted || state !== this.#options.state.current) return;
+    const isDiskTight = (await reclaimer.lastingSpareBytes()) < tuning.spareBytes;
+    const fill = await meter.measure();
+    if (signal.aborted || fill === undefined) return;
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
-    const limit = isUp ? quotaBytes * ROOM : quotaBytes;
-    const isFull = Math.min(state.usedBytes(), diskBytes) > limit;
+    const isFull = fill.exceeds(isUp ? ROOM : 1);
+    this.#indexCause = fill.indexCause();
     if (isReclaimed) this.#pass = 'none';
-    this.#bytesAfterReclaim = isReclaimed
-      ? diskBytes
-      : Math.min(this.#bytesAfterReclaim, diskBytes);
-    const mode = this.#pass === 'none' ? this.#duePass(diskBytes, { limit, isUp }) : undefined;
+    const mode = this.#pass === 'none' ? this.#duePass(fill, { isUp, isDiskTight }) : undefined;
     if (mode !== undefined) {
-      this.#pass = { mode, isUrgent: diskBytes > limit || mode === 'rewrite', isForced: isUp };
+      this.#pass = { mode, isForced: isUp };
       // A short pass can make the alarm unnecessary. During a long one the state must not grow.
-      if (isFull && !isReclaimed) return;
+      if (isFull && !isReclaimed && this.#indexCause === undefined) return;
     }
     if (isUp && !isFull) mark('quota raised and cleared');
-    alarms.set({ kind: 'noSpace', memberId }, isFull);
+    alarms.set({ kind: 'noSpace', memberId }, isFull, this.#indexCause);
   }
 
   #duePass(
-    bytes: number,
-    { limit, isUp }: { limit: number; isUp: boolean },
+    { sizes }: Fill,
+    { isUp, isDiskTight }: { isUp: boolean; isDiskTight: boolean },
   ): ReclaimMode | undefined {
-    const { state, clock, quotaBytes } = this.#options;
-    const { compactor, retainer } = state.current;
+    const { state, clock, meter, quotaBytes } = this.#options;
+    const { retainer, tuning } = state.current;
     const retry = this.#retry;
     const isPostponed =
       retry !== undefined &&
       clock.monotonicMs() < retry.atMs &&
       retry.wanted === retainer.passes.wanted;
-    if (isPostponed && !isUp) return undefined;
+    // Under the alarm, only a pass that was not forced is repeated at once.
+    if (isPostponed && (!isUp || retry.isForced)) return undefined;
     const wanted = isPostponed ? undefined : (wantedPassOf(state.current) ?? retry?.mode);
     if (wanted !== undefined) return wanted;
-    const isCompacted = compactor.compactDone > this.#compactDone;
-    if (isCompacted && (bytes > quotaBytes * ROOM || this.#isWasteful(bytes))) return 'reclaim';
-    if (
-      Math.min(bytes, state.current.usedBytes()) <= limit ||
-      clock.monotonicMs() < this.#rewriteAtMs
-    )
-      return undefined;
-    return isUp ? 'rewrite' : 'reclaim';
-  }
-
-  /** Whether a pass is worth its minutes of disk work. New data must not be taken for waste. */
-  #isWasteful(bytes: number): boolean {
-    const { current } = this.#options.state;
-    const heldBytes = current.usedBytes() + current.retainer.size.bytes;
-    return bytes > current.tuning.wasteBytesMin && bytes > 2 * heldBytes;
+    const waste = { ...sizes, deadBytesMax: meter.deadBytesMax, isDiskTight };
+    if (threatensQuota(waste, quotaBytes, isUp ? ROOM * quotaBytes : quotaBytes)) return 'rewrite';
+    return isWasteful(waste, tuning) ? 'reclaim' : undefined;
   }
 
   async #run({ mode, isForced }: Pass, { signal, pause }: StepControl): Promise<void> {
-    const { state, clock, logger } = this.#options;
-    const startMs = clock.monotonicMs();
-    const { compactDone } = state.current.compactor;
-    const isFirst = compactDone > this.#compactDone;
-    this.#compactDone = compactDone;
-    const { retainer, reclaimer, tuning } = state.current;
+    const { state, clock, logger, meter } = this.#options;
+    const { compactor, index, retainer, reclaimer, tuning } = state.current;
+    const { compactDone } = compactor;
+    const { removedBytes } = index.history;
     const wanted = wantedPassOf(state.current) === mode ? retainer.passes.wanted : undefined;
     if (wanted) retainer.passes.wanted = undefined;
     // Under the alarm, clients wait for this very pass.
@@ -165,21 +128,24 @@ export class SpaceKeeper {
     this.#pass = obstacle === undefined ? 'ended' : 'none';
     // A member that stops skips the pieces that would have to wait.
     if (signal.aborted || reclaimer !== state.current.reclaimer) return;
-    const endMs = clock.monotonicMs();
-    this.#furtherRewrites = isFirst ? 0 : this.#furtherRewrites + 1;
-    const intervalMs = backoff(REWRITE_INTERVAL_MS, this.#furtherRewrites);
-    const restMs = isFirst ? 0 : REST_FACTOR * (endMs - startMs);
-    this.#rewriteAtMs = endMs + Math.max(intervalMs, restMs);
     if (obstacle !== undefined) {
       if (wanted && retainer.passes.wanted?.mode !== 'rewrite') retainer.passes.wanted = wanted;
       if (!this.#retry) logger.warn('postponed the rewrite of the tables', { cause: obstacle });
       const { retryMs } = tuning.reclaim;
       const failures = this.#retry?.failures ?? 0;
-      const atMs = endMs + backoff({ first: retryMs, max: RETRY_FACTOR_MAX * retryMs }, failures);
-      this.#retry = { mode, atMs, failures: failures + 1, wanted: retainer.passes.wanted };
+      const waitMs = backoff({ first: retryMs, max: RETRY_FACTOR_MAX * retryMs }, failures);
+      const atMs = clock.monotonicMs() + waitMs;
+      this.#retry = {
+        mode,
+        isForced,
+        atMs,
+        failures: failures + 1,
+        wanted: retainer.passes.wanted,
+      };
       return;
     }
     this.#retry = undefined;
+    meter.reclaimed(removedBytes);
     retainer.reclaimed();
     mark('pass over the files');
     if (wanted?.mode === 'rewrite') this.#erasure.rewritten(compactDone);

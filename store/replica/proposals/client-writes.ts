@@ -15,6 +15,8 @@ export interface ClientWritesOptions {
   readonly proposals: PendingProposals;
   /** Whose permissions apply; absent for a trusted client. */
   readonly caller?: Caller | undefined;
+  /** See `MemberStatus.indexCause`. */
+  readonly indexCause?: (() => string | undefined) | undefined;
   /** Reports corruption that a read meets. */
   readonly checked: <T>(read: Promise<T>) => Promise<T>;
 }
@@ -29,7 +31,7 @@ export class ClientWrites {
 
   /** Resolves with the command's result. One that has a write id is applied at most once (S54). */
   submit(body: CommandBody, attempt: WriteAttempt = {}): Promise<CommandResult> {
-    const { state, proposals, caller, checked } = this.#options;
+    const { state, proposals, caller, checked, indexCause } = this.#options;
     const { writeId, isRepeat, timeoutMs, trace } = attempt;
     if (body.kind === 'txn' && body.isLarge !== true && isLargeTxn(body.txn)) {
       const excess = checkEntryBytes(body.txn);
@@ -37,7 +39,7 @@ export class ClientWrites {
     }
     // An alarm may be younger than the first attempt, so for a repeat the log decides.
     const refusal =
-      refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body) ??
+      refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body, indexCause) ??
       (body.kind === 'auth' ? checkAuthBytes(body.change) : undefined);
     if (refusal !== undefined) return Promise.reject(refusal);
     // For unknown clients the kind is the flow, so that a grant or a compaction passes their puts.

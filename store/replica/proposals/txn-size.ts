@@ -4,33 +4,36 @@
  * count: it is not part of the replicated state (S2).
  */
 import { hasCode } from '../../../base/error';
-import { pairBytes } from '../../answer-size';
+import { PAIR_OVERHEAD_BYTES, pairBytes } from '../../answer-size';
 import { sessionExpired } from '../../command';
 import { storeError } from '../../errors';
 import type { KeyRange, Operation, Revision, Txn } from '../../kv';
-import { HIGHEST_LIMITS, STORE_LIMITS } from '../../limits';
-import { joinRanges, needsOfTxn, type TxnSource } from '../../mvcc';
-import { TurnBudget, verdictAt, type HistoricalState } from '../../state';
+import { STORE_LIMITS } from '../../limits';
+import { joinRanges, needsOfTxn, type KeyIndex, type TxnSource } from '../../mvcc';
+import { verdictAt, type HistoricalState } from '../../state';
 import type { WriteAttempt } from '../../write-id';
 import { following, type ServedState } from '../replica-state';
 
 /** The local state, which need not be current. */
 export interface MeasuredState extends HistoricalState {
+  readonly index: Pick<KeyIndex, 'largestBytes' | 'find'>;
   revision(): Revision;
 }
 
-/** The number of pairs from which a transaction could exceed the byte limits, and is measured. */
-const MEASURED_PAIRS_MIN = Math.floor(
-  STORE_LIMITS.heldBytesPerTxnMax / HIGHEST_LIMITS.requestBytesMax,
-);
 const ADVICE =
   'Split it into smaller ones, or read the keys first. A delete without previous values has no limit';
 
-/** Whether a transaction is within the limits in any state, as it names only a few single keys. */
-export function isAlwaysBounded(txn: Txn): boolean {
+/** Whether a transaction is within the limits at a glance, as it names only some single keys. */
+export function isAlwaysBounded(txn: Txn, state: Pick<MeasuredState, 'index'>): boolean {
   let ranges = 0;
   needsOfTxn(txn, () => (ranges += 1));
-  return ranges === 0 && operationCount(txn) < MEASURED_PAIRS_MIN;
+  return ranges === 0 && mustFit(operationCount(txn), txn, state);
+}
+
+/** Whether so many pairs are within the byte limits, even if each is the largest or a new one. */
+function mustFit(pairs: number, txn: Txn, { index }: Pick<MeasuredState, 'index'>): boolean {
+  const pairBytesMax = PAIR_OVERHEAD_BYTES + Math.max(index.largestBytes, largestPut(txn));
+  return pairs * pairBytesMax <= STORE_LIMITS.heldBytesPerTxnMax;
 }
 
 /** Rejects a transaction that would read or hold too much. */
@@ -52,7 +55,7 @@ export async function requireBoundedTxn(
   // Each range may cover all of the keys, and return them again.
   let pairs = operationCount(reads);
   needsOfTxn(reads, () => (pairs += keys));
-  if (pairs < MEASURED_PAIRS_MIN) return;
+  if (mustFit(pairs, txn, state)) return;
   const excess = await excessOf(txn, state).catch((error: unknown) => {
     if (hasCode(error, 'STORE_COMPACTED')) return undefined;
     throw error;
@@ -69,6 +72,15 @@ export async function prepareTxn(
   // The repeat is not evaluated, and its result comes from the history.
   if (attempt.writeId !== undefined && state.current.isDecided(attempt.writeId)) return;
   await requireBoundedTxn(txn, following(state), attempt);
+}
+
+function largestPut({ success, failure }: Txn): number {
+  const larger = (bytes: number, operation: Operation): number => {
+    if (operation.kind === 'txn') return Math.max(bytes, largestPut(operation.txn));
+    if (operation.kind !== 'put') return bytes;
+    return Math.max(bytes, operation.key.length + operation.value.length);
+  };
+  return success.reduce(larger, failure.reduce(larger, 0));
 }
 
 function withoutPlainDeletes({ compare, success, failure }: Txn): Txn {
@@ -130,10 +142,10 @@ async function excessOf(txn: Txn, state: MeasuredState): Promise<string | undefi
   if (readBytes > readBytesPerTxnMax) return `it reads more than ${readBytesPerTxnMax} bytes`;
   if ('failure' in verdict) return undefined;
   if (verdict.result === undefined) return `it returns more than ${heldBytesPerTxnMax} bytes`;
-  const budget = new TurnBudget(ranges);
   let replacedBytes = 0;
   for (const change of verdict.changes) {
-    if (change.kind === 'put') replacedBytes += pairBytes(await budget.get(change.key));
+    if (change.kind !== 'put') continue;
+    replacedBytes += state.index.find(change.key, state.revision())?.bytes ?? 0;
     if (replacedBytes > heldBytesPerTxnMax)
       return `it overwrites more than ${heldBytesPerTxnMax} bytes`;
   }

@@ -17,6 +17,7 @@ import { LevelEngineSet } from '../../../../store/engine/level/level-engine-set'
 import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
 import type { FirstStartWait, Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
+import { embeddedBudget } from '../../../replica/buffer-sizes';
 import { hasHadLog, LIBRARY_STEPS, noteLogCreated } from '../../../data-dir/lost-data';
 import { rejectLostData } from '../../../data-dir/lost-data';
 import {
@@ -143,7 +144,13 @@ export class MemberHost {
     const { random: logRandom } = systemRandom();
     const isLogCreationAllowed = config.isLogCreationAllowed !== false && !held.useSync(hasHadLog);
     const replica = await openOnFullDisk({
-      config: { ...config, isLogCreationAllowed, votesOnceCaughtUp: true, announcesAddress: true },
+      config: {
+        ...config,
+        isLogCreationAllowed,
+        memory: embeddedBudget(),
+        votesOnceCaughtUp: true,
+        announcesAddress: true,
+      },
       clock,
       random,
       logRandom,

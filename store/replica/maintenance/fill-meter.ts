@@ -1,0 +1,57 @@
+/**
+ * Measures a member's state. LevelDB tells only the total size of its files, in which compression
+ * and removed records offset each other, so this follows both over time.
+ */
+import type { StateStore } from '../../state';
+import type { ServedState } from '../replica-state';
+import { dataBytesOf, Fill, heldBytesOf, type Capacity } from './fill';
+
+/** The size that clients are told. It is never 0, since etcdctl divides by it. */
+export async function databaseBytesOf(state: StateStore): Promise<number> {
+  const fileBytes = await state.sizeBytes();
+  return Math.max(1, dataBytesOf({ fileBytes, usedBytes: state.usedBytes() }));
+}
+
+/** Follows the current state, which a snapshot may replace. */
+export class FillMeter {
+  readonly #state: ServedState;
+  readonly #capacity: Capacity;
+  #measured: StateStore | undefined;
+  /** The index's count of removed bytes when the last complete pass began. */
+  #reclaimedBytes = -Infinity;
+  #density = 1;
+
+  constructor(state: ServedState, capacity: Capacity) {
+    this.#state = state;
+    this.#capacity = capacity;
+  }
+
+  /** The removed records that may still be in the files; Infinity before a state's first pass. */
+  get deadBytesMax(): number {
+    return this.#state.current.index.history.removedBytes - this.#reclaimedBytes;
+  }
+
+  /** Undefined if the state was replaced meanwhile. */
+  async measure(): Promise<Fill | undefined> {
+    const state = this.#state.current;
+    const fileBytes = await state.sizeBytes();
+    if (state !== this.#state.current) return undefined;
+    if (state !== this.#measured) {
+      this.#measured = state;
+      this.#reclaimedBytes = -Infinity;
+      this.#density = 1;
+    }
+    const { index } = state;
+    // Dead records only add to the files, so the least ratio since the last pass is the best.
+    const earlier = this.deadBytesMax > 0 ? this.#density : 1;
+    this.#density = Math.min(earlier, (fileBytes + 1) / (heldBytesOf(index) + 1));
+    const sizes = { index, usedBytes: state.usedBytes(), fileBytes, density: this.#density };
+    return new Fill(sizes, this.#capacity);
+  }
+
+  /** A pass has ended that began at this `removedBytes` of the index's history. */
+  reclaimed(removedBytes: number): void {
+    this.#reclaimedBytes = removedBytes;
+    this.#density = 1;
+  }
+}

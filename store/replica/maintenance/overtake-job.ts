@@ -1,0 +1,90 @@
+/**
+ * Ends a backup, scrub or transfer that keeps a member from recovering (S27, S78). Each pins its
+ * revision, and the removal of compacted history stops at the oldest pin.
+ */
+import type { Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { hasAlarm, type Alarms } from '../../alarm';
+import type { StateStore } from '../../state';
+import type { ServedState } from '../replica-state';
+import type { FillMeter } from './fill-meter';
+import type { Job } from './scheduler';
+
+/** How long a `defrag` waits. A backup that merely runs at the same time should not fail. */
+const ERASURE_WAIT_MS = 5 * 60_000;
+
+/** The dependencies of an {@link OvertakeJob}. */
+export interface OvertakeJobOptions {
+  readonly memberId: string;
+  readonly state: ServedState;
+  readonly meter: FillMeter;
+  readonly alarms: () => Alarms;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Looks at the removal in each step. */
+export class OvertakeJob implements Job {
+  readonly #options: OvertakeJobOptions;
+  /** Since when an erasure has waited for a reader. */
+  #erasureHeldMs = Infinity;
+
+  constructor(options: OvertakeJobOptions) {
+    this.#options = options;
+  }
+
+  async step(): Promise<void> {
+    const state = this.#options.state.current;
+    if (heldBackBytes(state) === 0) {
+      this.#erasureHeldMs = Infinity;
+      return;
+    }
+    this.#forErasure(state);
+    await this.#forAlarm(state);
+    await this.#forDisk(state);
+  }
+
+  #forErasure(state: StateStore): void {
+    const { wanted } = state.retainer.passes;
+    if (wanted?.mode !== 'rewrite' || state.compactor.compactDone >= wanted.revision) {
+      this.#erasureHeldMs = Infinity;
+      return;
+    }
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#erasureHeldMs = Math.min(this.#erasureHeldMs, nowMs);
+    if (nowMs - this.#erasureHeldMs < ERASURE_WAIT_MS) return;
+    this.#end(state, 'it keeps a defrag from erasing');
+  }
+
+  /** A backup of a full store goes on unless its end would clear the alarm. */
+  async #forAlarm(state: StateStore): Promise<void> {
+    const { memberId, alarms, meter } = this.#options;
+    if (!hasAlarm(alarms(), 'noSpace', memberId)) return;
+    const needed = (await meter.measure())?.revisionClearing() ?? 0;
+    if (needed <= state.index.history.firstEnd || needed > state.retainer.removableBelow) return;
+    this.#end(state, 'it keeps compacted history in a store that is full');
+  }
+
+  async #forDisk(state: StateStore): Promise<void> {
+    const { reclaimer, tuning } = state;
+    const spareBytes = await reclaimer.lastingSpareBytes();
+    const bytes = heldBackBytes(state);
+    if (spareBytes >= tuning.spareBytes) return;
+    if (bytes <= Math.max(spareBytes, tuning.reclaim.spareBytes)) return;
+    const cause = `it keeps ${bytes} bytes of compacted history on a disk that is nearly full`;
+    // A peer that lacks the state matters more, as long as writes have their share.
+    this.#end(state, cause, spareBytes >= 0);
+  }
+
+  #end(state: StateStore, cause: string, sparesPeers = false): void {
+    if (state.exports.closeAll(cause, { sparesPeers }) === 0) return;
+    this.#options.logger.warn('ended a backup, scan or transfer', { cause });
+  }
+}
+
+/** The history that would be removed but for a reader. */
+function heldBackBytes({ index: { history }, retainer, removal }: StateStore): number {
+  return removal.isHistoryDue
+    ? 0
+    : history.bytesFrom(0) - history.bytesFrom(retainer.removableBelow);
+}
