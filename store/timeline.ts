@@ -9,7 +9,7 @@ export interface Period {
   readonly revision: number;
   /** The time by which they were all applied, in milliseconds since 1970. */
   readonly timeMs: number;
-  /** The uncompressed size of their log records, and of the versions that they superseded. */
+  /** The uncompressed size of the versions that they ended, and of their deletes. */
   readonly bytes: number;
 }
 
@@ -51,12 +51,6 @@ export function notAfter(timeline: Timeline, nowMs: number): Timeline {
 /** Moves all times, so that a step of the clock changes no period's age. */
 export function shifted(timeline: Timeline, stepMs: number): Timeline {
   return mapped(timeline, (period) => ({ ...period, timeMs: Math.max(0, period.timeMs + stepMs) }));
-}
-
-/** Adds bytes to the period that has `revision`. */
-export function withBytes(timeline: Timeline, revision: number, bytes: number): Timeline {
-  const own = timeline.find((period) => period.revision >= revision);
-  return mapped(timeline, (each) => (each === own ? { ...own, bytes: own.bytes + bytes } : each));
 }
 
 /** Drops the periods that are no longer needed once the history starts after `revision`. */

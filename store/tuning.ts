@@ -128,8 +128,10 @@ const INDEX = {
     changeBytes: KIB,
     /** Less than this is replayed in a tenth of a second. */
     replayedBytesMin: 32 * MIB,
-    /** How many times the index's size may have to be replayed. At a stop, once. */
+    /** How many times the index's size may have to be replayed. */
     replayedFactor: 8,
+    /** A stop stores the index if a start would replay more than its size, and more than this. */
+    stopBytesMin: MIB,
     /** The size of one record, which is written between two applies. */
     partBytes: 512 * KIB,
   },
@@ -138,8 +140,6 @@ const INDEX = {
 const READS = {
   /** The values that a range reads at once. That fits a page of 500 and one more pair. */
   rangeChunk: { records: 1_000, bytes: MIB },
-  /** The keys that a range without values takes from the index in one turn of the event loop. */
-  turnKeys: 8_000,
   lookups: {
     /** So few records are read on this thread, for a client and for an apply. */
     syncRecords: 16,

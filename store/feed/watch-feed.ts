@@ -7,9 +7,9 @@ import { assert } from '../../base/assert';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
 import { isCorruption, isStoreError, storeError, type StoreError } from '../errors';
+import { overlapping } from '../key-range';
 import type { KeyRange, Revision, WatchFilter } from '../kv';
-import { sweepTouches } from '../mvcc';
-import type { BatchResult, EventReader, SweepObstacle } from '../state';
+import type { BatchResult, EventReader } from '../state';
 import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import { checkWatch, WatchHub, type CatchUp, type Watcher } from '../watch';
 import type { WatchHandle, WatchSink, WatchSource } from '../wire';
@@ -22,7 +22,7 @@ export interface WatchFeedState {
 }
 
 type Published = Pick<BatchResult, 'changes' | 'revision' | 'compactRevision'> &
-  Partial<Pick<BatchResult, 'sweeps'>>;
+  Partial<Pick<BatchResult, 'unlisted'>>;
 
 export interface WatchFeedOptions {
   readonly state: WatchFeedState;
@@ -46,8 +46,6 @@ export class WatchFeed implements WatchSource {
   readonly #state: WatchFeedState;
   readonly #hub: WatchHub;
   readonly #sinks = new Map<Watcher, WatchSink>();
-  /** The watchers that wait for a sweep, by its revision. */
-  readonly #postponed = new Map<Revision, ReadonlySet<Watcher>>();
   #compactRevision: Revision;
   /** The store's revision when a watch last started in the past. */
   #catchUpEnd = 0;
@@ -84,12 +82,17 @@ export class WatchFeed implements WatchSource {
     return this.#compactRevision;
   }
 
+  /** Whether a watch that gets new events needs the previous pair in this key's. */
+  wantsPrevious(key: Uint8Array): boolean {
+    return this.#hub.wantsPrevious(key);
+  }
+
   /** Sends an applied batch's events to the synced watchers, once reads can see the batch. */
   publish(outcome: Published): void {
-    const { sweeps = [] } = outcome;
-    if (sweeps.length > 0) {
+    const { unlisted = [] } = outcome;
+    if (unlisted.length > 0) {
       const isAffected = (range: KeyRange): boolean =>
-        sweeps.some((each) => sweepTouches(each, range));
+        unlisted.some(({ ranges }) => overlapping(ranges, range).length > 0);
       this.#hub.fallBehind(isAffected, outcome.revision);
     }
     this.#hub.publish(outcome.changes, outcome.revision);
@@ -242,33 +245,10 @@ export class WatchFeed implements WatchSource {
       wanted.provide(part);
       return 'muchLeft';
     }
-    if (slice.obstacle === undefined) provide(slice.throughRevision, slice.changes);
-    else this.#awaitSweep(fromRevision, slice.obstacle);
+    provide(slice.throughRevision, slice.changes);
     return this.#catchUpEnd - slice.throughRevision > sliceLimits.eventsMax
       ? 'muchLeft'
       : undefined;
-  }
-
-  /** The watchers that a sweep affects wait for it, without delaying the others (S9). */
-  #awaitSweep(revision: Revision, sweep: SweepObstacle): void {
-    const waiting = this.#hub.postpone(revision, sweep.touches);
-    if (waiting.length === 0) return;
-    const known = this.#postponed.get(revision);
-    this.#postponed.set(revision, new Set([...(known ?? []), ...waiting]));
-    if (known !== undefined) return;
-    sweep.finish().then(
-      () => {
-        for (const watcher of this.#postponed.get(revision) ?? []) this.#hub.unblock(watcher);
-        this.#postponed.delete(revision);
-        this.#readLater();
-      },
-      (error: unknown) => {
-        if (this.#isStopped) return;
-        if (!this.#endIfDamaged(this.#postponed.get(revision) ?? [], error))
-          this.#options.fail(error);
-        this.#postponed.delete(revision);
-      },
-    );
   }
 
   /** Ends these watches with `error`, if that is corruption which the member outlives (S7). */

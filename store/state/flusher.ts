@@ -16,7 +16,6 @@ import {
 } from '../mvcc';
 import type { StoreTuning } from '../tuning';
 import type { ChoreQueue } from './chore-queue';
-import type { KeyCounter } from './read/key-counter';
 
 /** The parts of a state that its flusher works on. */
 export interface FlusherOptions {
@@ -27,8 +26,6 @@ export interface FlusherOptions {
   readonly tuning: StoreTuning;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
-  /** The count index is stored with each flush. */
-  readonly counter: Pick<KeyCounter, 'putInto'>;
   /** See `StateStoreOptions.onFlushDamage`. */
   readonly onFlushDamage?: ((error: StoreError) => void) | undefined;
 }
@@ -42,7 +39,7 @@ export class Flusher {
   readonly #requests = new Set<Flush | undefined>();
   #flushed: FlushedRecord;
   #trimmedFrom = journalKey(0);
-  #begun: Pick<AppliedRecord, 'index' | 'logCrc'>;
+  #begun: Pick<AppliedRecord, 'index'>;
   #ending: Promise<void> = Promise.resolve();
   /** A flush has met corruption, which the owner knows. Every later one would fail with it. */
   #isDamaged = false;
@@ -111,8 +108,8 @@ export class Flusher {
     await this.#ending;
     const [flush] = this.#options.isClosed() ? [] : this.#requests;
     this.#requests.delete(flush);
-    // Sweeps and compaction write without advancing the index.
-    const isSame = applied.index === this.#begun.index && applied.logCrc === this.#begun.logCrc;
+    // Compaction writes without advancing the index.
+    const isSame = applied.index === this.#begun.index;
     const engine = this.#engine;
     const isSmall = engine.unflushedBytes < this.#options.tuning.sameIndexFlushBytesMin;
     if (flush === undefined && isSame && isSmall) return;
@@ -150,11 +147,10 @@ export class Flusher {
 
   async #finish(applied: AppliedRecord): Promise<void> {
     await this.#options.faults('flushBeforeMeta');
-    const { index, term, revision, logCrc, link } = applied;
-    const flushed = { index, term, revision, logCrc, link };
+    const { index, term, revision, tablesCrc, link } = applied;
+    const flushed = { index, term, revision, tablesCrc, link };
     const batch = this.#engine.batch();
     putFlushed(this.#writer, batch, flushed);
-    this.#options.counter.putInto(batch);
     await batch.write();
     const before = this.#flushed.index;
     this.#flushed = flushed;
@@ -163,7 +159,7 @@ export class Flusher {
 
   async #trimJournal(throughIndex: number): Promise<void> {
     const range = { start: this.#trimmedFrom, end: journalKey(throughIndex + 1) };
-    const iterator = this.#engine.iterate(range, { keysOnly: true });
+    const iterator = this.#engine.iterate(range);
     try {
       for (;;) {
         const old = await iterator.next(this.#options.tuning.journalTrimRecords);

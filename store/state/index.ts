@@ -1,7 +1,7 @@
 /** The replicated state on an engine: apply, reads, old events. */
 export type { Configuration, MemberTable } from '../mvcc';
 export type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
-export { EventReader, type EventSlice, type SweepObstacle } from './read/event-reader';
+export { EventReader, type EventSlice } from './read/event-reader';
 export { TurnBudget } from './read/turn-budget';
 export { RangeReader } from './read/range-reader';
 export { FileExport } from './snapshot/file-export';
@@ -11,17 +11,24 @@ export { buildSnapshot, type BuiltSnapshot, type ForeignState } from './snapshot
 export { BulkWriter } from './snapshot/bulk-writer';
 export { SnapshotCheck } from './snapshot/snapshot-check';
 export {
+  asSnapshotDamage,
   decodeFilesHeader,
+  decodeSnapshotHeader,
   encodeEnd,
   encodeRecords,
   encodeSnapshotHeader,
+  snapshotDamage,
   SnapshotStreamParser,
   type SnapshotHeader,
 } from './snapshot/snapshot-format';
 export { StateExport } from './snapshot/state-export';
 export type { HashPoint, StateHashes } from './integrity/state-hashes';
 export type { ReclaimMode } from './reclaimer';
-export { StateImport } from './snapshot/state-import';
+export { checkOwner, openState } from './open';
+export { exportMetaOf } from './snapshot/export-meta';
+export { writeFirstIndex } from './snapshot/first-index';
+export { checkOrigin, putOwnRecords, StateImport } from './snapshot/state-import';
+export type { StateImportOptions } from './snapshot/state-import';
 export { StateRestore, type RestoredCluster } from './snapshot/state-restore';
 export type { StateStoreOptions } from './state-options';
 export { StateStore } from './state-store';

@@ -1,9 +1,8 @@
 /** Opens a state: initializes an empty engine, or checks and loads an existing one. */
 import type { Alarms } from '../alarm';
-import { EMPTY_AUTH_TABLE, type AuthTable } from '../auth';
-import { readAll, type KvEngine } from '../engine';
+import type { AuthTable } from '../auth';
+import { chunksOf, type EngineEntry, type KvEngine } from '../engine';
 import { storeError } from '../errors';
-import type { Revision } from '../kv';
 import {
   corrupt,
   decodeAlarm,
@@ -17,14 +16,11 @@ import {
   decodeMember,
   decodeMetaCounter,
   decodeRemovedMember,
-  decodeSweep,
-  decodeSweeping,
   EMPTY_CONFIGURATION,
   emptyApplied,
+  FIRST_REVISION,
   initialConfiguration,
   initialMemberTable,
-  isKnownSchema,
-  LATEST_SCHEMA_VERSION,
   META_KEYS,
   NAMESPACE,
   namespaceBounds,
@@ -34,11 +30,13 @@ import {
   putMember,
   putMetaCounter,
   RecordWriter,
+  SCHEMA_VERSION,
   SessionTable,
-  SweepQueue,
-  USUAL_SCHEMA_VERSION,
+  TABLE_NAMESPACES,
+  TableSums,
   type AppliedRecord,
   type FlushedRecord,
+  type HistoryStart,
   type LeaseRecord,
   type MemberTable,
   type PeerAddress,
@@ -46,17 +44,14 @@ import {
 import { DEFAULT_TUNING } from '../tuning';
 import type { AppliedPosition } from './apply/batch-result';
 import { checkIntegrity } from './integrity/integrity';
-import { openCounts, type OpenedCounts } from './read/open-counts';
+import { openIndex, type OpenedIndex } from './open-index';
 import { openRetained, type OpenedRetained } from './retained/open-retained';
 import type { StateStoreOptions } from './state-options';
 
 /** The parts of a state that are loaded into memory at open. */
-export interface OpenedState {
-  readonly schema: number;
-  readonly sweeps: SweepQueue;
+export interface OpenedState extends OpenedIndex, HistoryStart {
   readonly applied: AppliedRecord;
   readonly flushed: FlushedRecord;
-  readonly compactDone: Revision;
   readonly leases: Map<string, LeaseRecord>;
   readonly members: MemberTable;
   readonly alarms: Alarms;
@@ -69,16 +64,14 @@ export interface OpenedState {
 /** What a state that is to serve loads too. */
 export interface LoadedState extends OpenedState {
   readonly retained: OpenedRetained;
-  readonly counts: OpenedCounts;
 }
 
-/** Like {@link openState}, with the retained history's record and the count index. */
+/** Like {@link openState}, with the retained history's record. */
 export async function loadState(options: StateStoreOptions): Promise<LoadedState> {
   const { engine, clusterId, initialMembers = [], clock, tuning = DEFAULT_TUNING } = options;
   const isFounding = initialMembers.length > 0 && (await isEmpty(engine));
-  const opened = await openState(engine, clusterId, initialMembers);
-  const retained = await openRetained(engine, { ...opened, isFounding }, clock);
-  return { ...opened, retained, counts: await openCounts(engine, opened, tuning) };
+  const opened = await openState(engine, clusterId, initialMembers, tuning);
+  return { ...opened, retained: await openRetained(engine, { ...opened, isFounding }, clock) };
 }
 
 /**
@@ -89,41 +82,31 @@ export async function openState(
   engine: KvEngine,
   clusterId: string,
   initialMembers: readonly PeerAddress[],
+  tuning = DEFAULT_TUNING,
 ): Promise<OpenedState> {
-  if (await isEmpty(engine)) return create(engine, clusterId, initialMembers);
-  const schema = checkIdentity(engine, clusterId);
-  refuseDamaged(engine);
-  const sweeps = await readSweeps(engine);
-  const applied = decodeApplied(engine.location, required(engine, 'applied'));
-  const flushed = decodeFlushed(engine.location, required(engine, 'flushed'));
-  await checkIntegrity(engine, applied, flushed, sweeps);
-  const done = engine.getSync(META_KEYS.compactDone);
-  const compactDone =
-    done === undefined ? 0 : decodeMetaCounter(engine.location, META_KEYS.compactDone, done);
-  const leases = await readLeases(engine);
-  const members = await readMembers(engine);
-  const alarms = await readAlarms(engine);
-  const auth = await readAuth(engine);
-  const installed = readInstalled(engine);
-  const records = await readAll(engine, namespaceBounds(NAMESPACE.session));
-  const sessions = SessionTable.decode(engine.location, records);
-  return {
-    schema,
-    applied,
-    flushed,
-    compactDone: compactDone as Revision,
-    leases,
-    members,
-    alarms,
-    auth,
-    sessions,
-    sweeps,
-    installed,
+  const { location } = engine;
+  if (await isEmpty(engine)) await create(engine, clusterId, initialMembers);
+  checkLayout(engine);
+  checkOwner(engine, clusterId);
+  const applied = decodeApplied(location, required(engine, 'applied'));
+  const flushed = decodeFlushed(location, required(engine, 'flushed'));
+  await checkIntegrity(engine, applied, flushed);
+  const start = {
+    compactDone: readCounter(engine, META_KEYS.compactDone) ?? 0,
+    baseRevision: readCounter(engine, META_KEYS.baseRevision) ?? FIRST_REVISION,
   };
+  const records = await readTables(engine);
+  const sums = new TableSums();
+  for (const { key, value } of records) sums.put(key, value);
+  const tables = decodeTables(location, records);
+  const opened = await openIndex(engine, { ...start, revision: applied.revision }, tuning);
+  const mismatch = sums.mismatch(applied, opened.index.hash);
+  if (mismatch !== undefined) throw corrupt(location, mismatch);
+  return { ...opened, ...start, ...tables, applied, flushed, installed: readInstalled(engine) };
 }
 
 async function isEmpty(engine: KvEngine): Promise<boolean> {
-  const iterator = engine.iterate({ start: new Uint8Array(0) }, { keysOnly: true });
+  const iterator = engine.iterate({ start: new Uint8Array(0) });
   const first = await iterator.next(1);
   await iterator.close();
   return first.length === 0;
@@ -133,50 +116,35 @@ async function create(
   engine: KvEngine,
   clusterId: string,
   initialMembers: readonly PeerAddress[],
-): Promise<OpenedState> {
+): Promise<void> {
   const members = initialMemberTable(initialMembers);
   const configuration =
     initialMembers.length === 0 ? EMPTY_CONFIGURATION : initialConfiguration(initialMembers);
   const applied = { ...emptyApplied(), configuration };
-  const { index, term, revision, logCrc, link } = applied;
-  const flushed = { index, term, revision, logCrc, link };
   const writer = new RecordWriter();
   const batch = engine.batch();
-  putMetaCounter(writer, batch, META_KEYS.schema, USUAL_SCHEMA_VERSION);
+  putMetaCounter(writer, batch, META_KEYS.schema, SCHEMA_VERSION);
   putClusterId(writer, batch, clusterId);
   putApplied(writer, batch, applied);
-  putFlushed(writer, batch, flushed);
+  putFlushed(writer, batch, applied);
   for (const member of members.members.values()) putMember(writer, batch, member);
   await batch.write({ sync: true });
-  const compactDone = 0 as Revision;
-  const leases = new Map<string, LeaseRecord>();
-  const sessions = new SessionTable();
-  return {
-    schema: USUAL_SCHEMA_VERSION,
-    sweeps: SweepQueue.EMPTY,
-    applied,
-    flushed,
-    compactDone,
-    leases,
-    members,
-    alarms: [],
-    auth: EMPTY_AUTH_TABLE,
-    sessions,
-    installed: undefined,
-  };
 }
 
-/** Returns the layout on disk. */
-function checkIdentity(engine: KvEngine, clusterId: string): number {
+function checkLayout(engine: KvEngine): void {
   const { location } = engine;
   const schema = decodeMetaCounter(location, META_KEYS.schema, required(engine, 'schema'));
-  if (!isKnownSchema(schema)) {
-    throw storeError(
-      'STORE_INVALID',
-      `The store in ${location} has unsupported layout version ${String(schema)} (supported: ` +
-        `up to ${String(LATEST_SCHEMA_VERSION)}). Use the keelson version that wrote it, or a newer one`,
-    );
-  }
+  if (schema === SCHEMA_VERSION) return;
+  throw storeError(
+    'STORE_INVALID',
+    `The store in ${location} has unsupported layout version ${schema} (supported: ` +
+      `up to ${SCHEMA_VERSION}). Use the keelson version that wrote it, or a newer one`,
+  );
+}
+
+/** Throws for a state of another cluster, or one that was found to be corrupt. */
+export function checkOwner(engine: KvEngine, clusterId: string): void {
+  const { location } = engine;
   const found = decodeClusterId(location, required(engine, 'clusterId'));
   if (found !== clusterId) {
     throw storeError(
@@ -186,7 +154,7 @@ function checkIdentity(engine: KvEngine, clusterId: string): number {
       { details: { location, found, clusterId } },
     );
   }
-  return schema;
+  refuseDamaged(engine);
 }
 
 /** Corruption found at run time must survive a restart: the open check would miss it (S7). */
@@ -211,45 +179,39 @@ function readInstalled(engine: KvEngine): AppliedPosition | undefined {
   return { index, term, confState: configuration };
 }
 
-async function readSweeps(engine: KvEngine): Promise<SweepQueue> {
-  const { location } = engine;
-  const position = engine.getSync(META_KEYS.sweeping);
-  if (position === undefined) return SweepQueue.EMPTY;
-  const records = await readAll(engine, namespaceBounds(NAMESPACE.sweep));
-  const sweeps = records.map(({ key, value }) => decodeSweep(location, key, value));
-  return decodeSweeping(location, position, sweeps);
+function readCounter(engine: KvEngine, key: Uint8Array): number | undefined {
+  const value = engine.getSync(key);
+  return value && decodeMetaCounter(engine.location, key, value);
 }
 
-async function readLeases(engine: KvEngine): Promise<Map<string, LeaseRecord>> {
-  const leases = new Map<string, LeaseRecord>();
-  for (const { key, value } of await readAll(engine, namespaceBounds(NAMESPACE.lease))) {
-    const lease = decodeLease(engine.location, key, value);
-    leases.set(lease.leaseId, lease);
-  }
-  return leases;
+async function readTables(engine: KvEngine): Promise<EngineEntry[]> {
+  const { start } = namespaceBounds(TABLE_NAMESPACES[0] as number);
+  const { end } = namespaceBounds(TABLE_NAMESPACES.at(-1) as number);
+  const records: EngineEntry[] = [];
+  for await (const chunk of chunksOf(engine.iterate({ start, end }))) records.push(...chunk);
+  return records;
 }
 
-async function readAlarms(engine: KvEngine): Promise<Alarms> {
-  const entries = await readAll(engine, namespaceBounds(NAMESPACE.alarm));
-  return entries.map(({ key, value }) => decodeAlarm(engine.location, key, value));
-}
-
-async function readAuth(engine: KvEngine): Promise<AuthTable> {
-  const { auth, user, role } = NAMESPACE;
-  const parts = await Promise.all(
-    [auth, user, role].map((namespace) => readAll(engine, namespaceBounds(namespace))),
-  );
-  return decodeAuth(engine.location, parts.flat());
-}
-
-async function readMembers(engine: KvEngine): Promise<MemberTable> {
-  const { location } = engine;
-  const present = await readAll(engine, namespaceBounds(NAMESPACE.member));
-  const gone = await readAll(engine, namespaceBounds(NAMESPACE.removedMember));
-  const members = present.map(({ key, value }) => decodeMember(location, key, value));
-  const removed = gone.map(({ key, value }) => decodeRemovedMember(location, key, value));
+function decodeTables(
+  location: string,
+  records: readonly EngineEntry[],
+): Pick<OpenedState, 'leases' | 'members' | 'alarms' | 'auth' | 'sessions'> {
+  const within = (...namespaces: number[]): EngineEntry[] =>
+    records.filter(({ key }) => namespaces.includes(key[0] as number));
+  const decoded = <T>(
+    namespace: number,
+    decode: (location: string, key: Uint8Array, value: Uint8Array) => T,
+  ): T[] => within(namespace).map(({ key, value }) => decode(location, key, value));
+  const members = decoded(NAMESPACE.member, decodeMember);
+  const removed = decoded(NAMESPACE.removedMember, decodeRemovedMember);
   return {
-    members: new Map(members.map((member) => [member.memberId, member])),
-    removed: new Map(removed.map((member) => [member.memberId, member])),
+    leases: new Map(decoded(NAMESPACE.lease, decodeLease).map((each) => [each.leaseId, each])),
+    members: {
+      members: new Map(members.map((member) => [member.memberId, member])),
+      removed: new Map(removed.map((member) => [member.memberId, member])),
+    },
+    alarms: decoded(NAMESPACE.alarm, decodeAlarm),
+    auth: decodeAuth(location, within(NAMESPACE.auth, NAMESPACE.user, NAMESPACE.role)),
+    sessions: SessionTable.decode(location, within(NAMESPACE.session)),
   };
 }

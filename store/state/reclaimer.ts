@@ -8,10 +8,9 @@ import {
 } from '../engine';
 import { NAMESPACE, namespaceBounds } from '../mvcc';
 import type { Flusher } from './flusher';
-import type { ReadViews } from './read/read-view';
 
-/** The namespaces that hold the values and their history. */
-const RECLAIMED = [NAMESPACE.history, NAMESPACE.revisionLog, NAMESPACE.current];
+/** The namespaces that hold keys and values. */
+const RECLAIMED = [NAMESPACE.change, NAMESPACE.index];
 
 /**
  * `rewrite` also rewrites the tables of LevelDB's lowest level. It leaves those alone unless a
@@ -25,17 +24,13 @@ type PassOptions = Pick<ReclaimOptions, 'isForced' | 'pause'>;
 export interface ReclaimerOptions {
   readonly engine: KvEngine;
   readonly flusher: Flusher;
-  readonly views: Pick<ReadViews, 'close'>;
   readonly isClosed: () => boolean;
 }
 
 /** Reclaims the ranges of one state. */
 export class Reclaimer {
   readonly #options: ReclaimerOptions;
-  readonly #flushUnpinned: Flush = (onRoom) => {
-    this.#options.views.close();
-    return this.#options.engine.flush(onRoom);
-  };
+  readonly #flushUnpinned: Flush = (onRoom) => this.#options.engine.flush(onRoom);
 
   constructor(options: ReclaimerOptions) {
     this.#options = options;
@@ -76,7 +71,7 @@ export class Reclaimer {
 
   /** See `KvEngine.checkRoomToRewrite`. */
   async checkRoom(): Promise<void> {
-    await this.#options.engine.checkRoomToRewrite?.(namespaceBounds(NAMESPACE.current));
+    await this.#options.engine.checkRoomToRewrite?.(namespaceBounds(NAMESPACE.change));
   }
 
   /**
@@ -98,14 +93,11 @@ export class Reclaimer {
     mode: ReclaimMode,
     options: PassOptions & Pick<ReclaimOptions, 'pieceBytes'> = {},
   ): Promise<void> {
-    const { engine, flusher, views, isClosed } = this.#options;
+    const { engine, flusher, isClosed } = this.#options;
     const runFlush = async (flush: Flush, { start, end = start }: EngineRange): Promise<void> => {
-      // Deletes that are only in the overlay would be pinned by the view for the next read.
-      await flusher.request();
       await flusher.request(async (onRoom) => {
         // This makes a table that overlaps the whole piece.
         if (mode === 'rewrite') await writeAgain(engine, [start, end]);
-        views.close();
         await flush(onRoom);
       });
     };

@@ -1,75 +1,86 @@
-/** Runs a state's sweeps and the removal of its compacted history, in slices between applies. */
-import type { Revision } from '../kv';
-import type { AppliedRecord } from '../mvcc';
+/**
+ * Runs the removal of a state's compacted history, in slices between applies. It stays below what
+ * is retained, what a reader has pinned, and what a start needs to replay after the stored index.
+ */
+import { mark } from '../../base/mark';
+import type { AppliedRecord, KeyIndex } from '../mvcc';
 import type { ChoreQueue } from './chore-queue';
 import type { Compactor } from './compactor';
 import type { Flusher } from './flusher';
-import type { KeyCounter } from './read/key-counter';
+import type { IndexStore } from './index-store';
+import type { ReadViews } from './read/read-view';
 import type { Retainer } from './retained/retainer';
-import type { Sweeper } from './sweep/sweeper';
 
 /** The parts of a state that it works on. */
 export interface RemovalOptions {
   readonly serial: ChoreQueue;
   readonly flusher: Flusher;
   readonly compactor: Compactor;
-  readonly counter: KeyCounter;
-  readonly sweeper: Sweeper;
+  readonly index: KeyIndex;
+  readonly indexStore: IndexStore;
+  readonly views: Pick<ReadViews, 'pinnedRevision'>;
   readonly retainer: Retainer;
   readonly applied: () => AppliedRecord;
+  readonly isFull: () => boolean;
   readonly isClosed: () => boolean;
 }
 
 /** The removal of one state's records. */
 export class Removal {
   readonly #options: RemovalOptions;
-  /** What earlier runs removed but did not reclaim, as estimated by the first scrub. */
-  #inheritedBytes: number | undefined;
+  /** Whether the index may have deleted keys whose history is gone. */
+  #mayPrune: boolean;
 
   constructor(options: RemovalOptions) {
     this.#options = options;
+    this.#mayPrune = options.index.hasPrunable;
   }
 
-  /** Whether {@link historySlice} has something to do. */
+  /** Whether {@link historySlice} has something to do that is worth its cost. */
   get isHistoryDue(): boolean {
-    return this.#options.compactor.compactDone < this.#target && !this.#options.isClosed();
+    const { index, indexStore, retainer, isFull, isClosed } = this.#options;
+    const { history } = index;
+    if (isClosed()) return false;
+    if (this.#mayPrune) return true;
+    if (history.firstEnd >= retainer.removableBelow || history.firstEnd >= this.#target)
+      return false;
+    if (history.firstEnd < indexStore.neededRevision) return true;
+    if (indexStore.isStoring) return false;
+    const waitingBytes = history.bytesFrom(0) - history.bytesFrom(this.#target);
+    return (
+      waitingBytes >= indexStore.storedBytes || retainer.passes.wanted !== undefined || isFull()
+    );
   }
 
-  /** An estimate of the bytes that compaction has removed. It only grows. */
-  removedBytes(): number {
-    const { compactor, sweeper } = this.#options;
-    return compactor.removedBytes + sweeper.removedBytes + (this.#inheritedBytes ?? 0);
+  /** The size of the compacted records that only readers keep from being removed. */
+  get pinnedBytes(): number {
+    const { index, retainer } = this.#options;
+    return index.history.bytesFrom(this.#target) - index.history.bytesFrom(retainer.removableBelow);
   }
 
-  /** Takes how much larger a scrub found the files than the records. */
-  noteExcess(bytes: number): void {
-    this.#inheritedBytes ??= Math.max(0, bytes - this.removedBytes());
-  }
-
-  /** Does one slice of the sweeps, and one of compaction. Resolves with false when none is left. */
-  async slice(recordsMax?: number): Promise<boolean> {
-    const { sweeper } = this.#options;
-    if (sweeper.isDue) await sweeper.step();
-    return (await this.historySlice(recordsMax)) || sweeper.isDue;
-  }
-
-  /** Does one slice of compaction. Resolves with false when it has reached its target. */
-  async historySlice(recordsMax?: number): Promise<boolean> {
-    const { flusher, serial, compactor, counter, applied, isClosed } = this.#options;
+  /** Does one slice. Resolves with false when nothing more can be removed for now. */
+  async historySlice(versionsMax?: number): Promise<boolean> {
+    const { flusher, serial, compactor, index, indexStore, applied, isClosed } = this.#options;
+    const { history } = index;
+    if (history.firstEnd < this.#target && history.firstEnd >= indexStore.neededRevision) {
+      mark('removal reached the stored index');
+      await indexStore.advance();
+    }
     await flusher.room();
     return serial.run(async () => {
       if (isClosed()) return false;
-      const target = this.#target;
-      if (compactor.compactDone < target) await counter.storeBefore(target);
-      const isMore = await compactor.slice(target, recordsMax);
+      const target = Math.min(this.#target, indexStore.neededRevision);
+      this.#mayPrune ||= history.firstEnd < target;
+      await compactor.slice(target, versionsMax);
+      // A page is pruned once, after all of its history has gone.
+      if (this.#mayPrune && history.firstEnd >= target) this.#mayPrune = index.prune();
       await flusher.beginIfDue(applied());
-      return isMore;
+      return this.#mayPrune || history.firstEnd < this.#target;
     });
   }
 
-  /** Sweeps, and the log CRCs that they make stale, need the revision log from there on. */
-  get #target(): Revision {
-    const { retainer, sweeper } = this.#options;
-    return Math.min(retainer.removableBelow, sweeper.nextRevision) as Revision;
+  get #target(): number {
+    const { retainer, views } = this.#options;
+    return Math.min(retainer.removableBelow, views.pinnedRevision);
   }
 }

@@ -20,11 +20,11 @@ export interface StateStoreOptions {
   readonly tuning?: StoreTuning;
   /** Whether compacted history stays until `retainer` releases it (S71). */
   readonly retainsHistory?: boolean;
-  /** Without it, no keys are prefetched, and revisions have no times. */
+  /** Without it, lookups are not timed, and revisions have no times. */
   readonly clock?: Clock | undefined;
   /**
    * Steps: `applyBeforeBatch`, `applyAfterBatch`, `flushBeforeMeta`, `compactBeforeBatch`,
-   * `sweepBeforeBatch`.
+   * `indexBeforeBatch`.
    */
   readonly faults?: FaultPoint;
   /**
@@ -32,6 +32,10 @@ export interface StateStoreOptions {
    * Watch events queued here cannot be overtaken by a response.
    */
   readonly onApplied?: (outcome: BatchResult) => void;
+  /** Whether a watch needs the previous pair in this key's events. Default: always. */
+  readonly wantsPrevious?: (key: Uint8Array) => boolean;
+  /** False for an engine that no start will open. */
+  readonly storesIndex?: boolean;
   /** Called when a flush meets corruption. Applies then go on unflushed; without it, they fail. */
   readonly onFlushDamage?: ((error: StoreError) => void) | undefined;
 }
@@ -45,5 +49,7 @@ export const STATE_DEFAULTS = {
   clock: undefined,
   faults: noFaults,
   onApplied: (): void => undefined,
+  wantsPrevious: (): boolean => true,
+  storesIndex: true,
   onFlushDamage: undefined,
 } as const;

@@ -1,38 +1,46 @@
 /**
  * The replicated state on an engine. `apply` is its only write path: it evaluates commands, writes
  * one engine batch that also advances the applied index (S1, R60), and then publishes it to reads
- * and watches. Flushes, physical compaction and sweeps (S9) are serialized with it.
+ * and watches. Flushes, physical compaction and the storing of the index are
+ * serialized with it.
  */
 import { assert } from '../../base/assert';
 import { emptyHash128, hash128ToHex } from '../../base/encoding/hash128';
 import { mark } from '../../base/mark';
 import { Serial } from '../../base/async/serial';
-import { runSteps, waitFor, type Steps } from '../../base/async/steps';
+import { runSteps, type Steps } from '../../base/async/steps';
 import { delay } from '../../base/ports/clock';
-import type { Alarms } from '../alarm';
+import { hasAlarm, type Alarms } from '../alarm';
 import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';
 import type { Revision, Txn, TxnResult } from '../kv';
 import type { KeySelection } from '../lease';
+import { STORE_LIMITS } from '../limits';
 import { makeEncoders, META_KEYS } from '../mvcc';
-import type { AppliedRecord, Configuration, LeaseRecord, MemberTable, SweepQueue } from '../mvcc';
+import type { AppliedRecord, Configuration, KeyIndex, LeaseRecord, MemberTable } from '../mvcc';
 import type { StoreTuning } from '../tuning';
 import type { SizesPage, SizesRequest } from '../version-size';
 import type { WriteId } from '../write-id';
 import type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
-import { attachedKeyChunks, selectKeys } from './apply/attached-keys';
+import { BatchEvents } from './apply/batch-events';
+import { CurrentTables } from './apply/current-tables';
+import { stageBatch, type BatchBase, type StagedBatch } from './apply/stage-batch';
 import { choreQueue } from './chore-queue';
 import { Compactor } from './compactor';
-import { CurrentSource } from './apply/current-source';
-import { KeyLookups } from './apply/key-lookups';
-import { stageBatch, type BatchBase, type StagedBatch } from './apply/stage-batch';
-import { EventReader } from './read/event-reader';
 import { Flusher } from './flusher';
-import { KeyCounter } from './read/key-counter';
+import { IndexStore } from './index-store';
+import { StateChecks } from './integrity/state-checks';
+import { StateHashes } from './integrity/state-hashes';
 import { loadState, type LoadedState } from './open';
-import { ChangeIndex } from './read/past/change-index';
-import { TurnBudget } from './read/turn-budget';
+import { attachedKeys } from './read/attached-keys';
+import type { ScanSource } from './read/change-scan';
+import { EventReader } from './read/event-reader';
 import { RangeReader } from './read/range-reader';
+import { readTxn } from './read/read-txn';
+import { ReadViews } from './read/read-view';
+import { RecordReader } from './read/record-reader';
+import { TurnBudget } from './read/turn-budget';
+import { readSizes } from './read/version-sizes';
 import { Reclaimer } from './reclaimer';
 import { Removal } from './removal';
 import { RetainedReader } from './retained/retained-reader';
@@ -40,45 +48,37 @@ import { Retainer } from './retained/retainer';
 import type { FileSource } from './snapshot/file-export';
 import { OpenExports } from './snapshot/open-exports';
 import type { ExportContent, StateExport } from './snapshot/state-export';
+import { TableSnapshots } from './snapshot/table-snapshots';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
-import { readTxn } from './read/read-txn';
-import { ReadViews } from './read/read-view';
-import { readSizes } from './read/version-sizes';
-import { StateChecks } from './integrity/state-checks';
-import { StateHashes } from './integrity/state-hashes';
-import type { StoredPosition } from './sweep/stored-position';
-import { Sweeper } from './sweep/sweeper';
 
 /** The state of one replica. */
 export class StateStore {
   readonly #options: Required<StateStoreOptions>;
   readonly #engine: KvEngine;
   readonly #views: ReadViews;
-  readonly #lookups: KeyLookups;
-  readonly #source: CurrentSource;
-  readonly #budget: TurnBudget;
-  /** The session table's share of the visible state hash. The table itself can be a batch ahead. */
-  readonly #sessionsHash = emptyHash128();
-  readonly #encoders = makeEncoders();
+  readonly #tables: TableSnapshots;
+  readonly #source: CurrentTables;
+  readonly #scanSource: ScanSource;
+  readonly #batchBase: BatchBase;
+  /** Shares of the visible state hash. The index and the session table can be a batch ahead. */
+  readonly #published = { keysHash: emptyHash128(), sessionsHash: emptyHash128() };
   readonly #serial = new Serial();
-  #position: StoredPosition;
+  #applied: AppliedRecord;
   /** The snapshot that this state was installed from, while the Raft log may lack its mark. */
   #installed: AppliedPosition | undefined;
   #isClosed = false;
 
   /** Gets, lists and counts. */
   readonly ranges: RangeReader;
-  readonly changes: ChangeIndex;
-  /** The owner builds its index in the background. */
-  readonly counter: KeyCounter;
+  /** All keys and their versions. It can be a batch ahead of {@link revision}. */
+  readonly index: KeyIndex;
+  readonly indexStore: IndexStore;
   /** Old events for watches. */
   readonly events: EventReader;
   /** Recent state hashes, for comparison with other members. */
   readonly hashes: StateHashes;
   readonly tuning: StoreTuning;
   readonly flusher: Flusher;
-  /** Finishes large deletes. */
-  readonly sweeper: Sweeper;
   readonly compactor: Compactor;
   readonly retainer: Retainer;
   /** Reads below the compact revision. */
@@ -88,73 +88,70 @@ export class StateStore {
   readonly checks: StateChecks;
   readonly exports: OpenExports;
   readonly fileSource: FileSource;
-  /** An upper bound of what puts and leases have added to the state's size since it was opened. */
+  /** What puts and leases have added to the state's size since it was opened. */
   grownBytes = 0;
   /** Whether each batch is synced: in the background, if the engine can do that (S6). */
   syncEveryBatch: boolean;
 
   /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
   static async open(options: StateStoreOptions): Promise<StateStore> {
-    const store = new StateStore(options, await loadState(options));
-    store.#position = await store.sweeper.makeReadable(store.#position);
-    return store;
+    return new StateStore(options, await loadState(options));
   }
 
-  private constructor(options: StateStoreOptions, { retained, counts, ...opened }: LoadedState) {
+  private constructor(options: StateStoreOptions, opened: LoadedState) {
     this.#options = { ...STATE_DEFAULTS, ...options };
-    const { engine, tuning, faults, clock, retainsHistory, onFlushDamage } = this.#options;
+    const { engine, clusterId, tuning, faults, clock, onFlushDamage } = this.#options;
+    const { index, baseRevision } = opened;
     this.#engine = engine;
+    this.index = index;
     this.tuning = tuning;
-    this.hashes = new StateHashes(() => this.#position, tuning.hashInterval);
-    this.#position = { applied: opened.applied, schema: opened.schema, sweeps: opened.sweeps };
+    this.#applied = opened.applied;
     this.syncEveryBatch = this.#options.syncEveryBatch;
     this.#installed = opened.installed;
-    const sweeps = (): SweepQueue => this.#position.sweeps;
-    this.#sessionsHash.set(opened.sessions.hash);
-    this.#lookups = new KeyLookups(engine, sweeps, tuning.prefetch, clock);
-    this.#source = new CurrentSource(opened, this.#lookups, tuning);
-    const { compactDone } = opened;
-    if (compactDone < this.#applied.compactRevision) mark('compaction resumed after crash');
-    this.compactor = new Compactor({ engine, compactDone, faults, tuning });
-    this.#views = new ReadViews(engine, () => {
+    this.#source = new CurrentTables(opened);
+    this.#publishHashes();
+    const applied = (): AppliedRecord => this.#applied;
+    const isClosed = (): boolean => this.#isClosed;
+    const removableBelow = (): Revision => this.retainer.removableBelow;
+    const views = (this.#views = new ReadViews(() => {
       const { revision, compactRevision } = this.#applied;
       const { retainedRevision } = this.retainer;
-      return { revision, compactRevision, retainedRevision, sweeps: sweeps(), tuning };
-    });
-    const applied = () => this.#applied;
-    const isClosed = () => this.#isClosed;
+      return { revision, compactRevision, retainedRevision, baseRevision, tuning };
+    }, isClosed));
+    const records = new RecordReader({ engine, tuning, clock });
     const serial = choreQueue(this.#serial);
-    const common = { engine, serial, views: this.#views, tuning, faults, applied, isClosed };
-    const counter = (this.counter = new KeyCounter({ ...common, sweeps, clock }, counts));
-    const changes = (this.changes = new ChangeIndex(opened.applied.revision, tuning));
-    const flusher = new Flusher({ ...common, counter, onFlushDamage }, opened.flushed);
-    this.flusher = flusher;
-    const reclaimer = (this.reclaimer = new Reclaimer({ ...common, flusher }));
-    this.retainer = new Retainer({ ...common, flusher, clock, isOn: retainsHistory }, retained);
-    const { retainer, compactor } = this;
-    const sweeper = (this.sweeper = new Sweeper({
-      ...common,
-      clock,
-      flusher,
-      retainer,
-      reclaimer,
-      hashes: this.hashes,
-      position: () => this.#position,
-      publish: (position) => (this.#position = position),
-    }));
-    this.ranges = new RangeReader({ ...common, counter, changes });
-    this.#budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
-    this.events = new EventReader(engine, this.#views, sweeper);
-    this.retained = new RetainedReader({ ...common, counter, changes, sweeper, retainer });
-    this.removal = new Removal({ ...common, flusher, compactor, counter, sweeper, retainer });
-    this.exports = new OpenExports({ ...common, reclaimer });
+    const parts = { engine, index, records, serial, views, tuning, faults, clock };
+    const common = (this.#scanSource = { ...parts, applied, isClosed, removableBelow });
+    this.hashes = new StateHashes(applied, tuning.hashInterval);
+    const compactor = (this.compactor = new Compactor(common, opened.compactDone));
+    const flusher = (this.flusher = new Flusher({ ...common, onFlushDamage }, opened.flushed));
+    this.reclaimer = new Reclaimer({ ...common, flusher });
+    const dropIndex = (): Promise<void> => this.indexStore.drop();
+    const retention = { ...common, flusher, dropIndex, isOn: this.#options.retainsHistory };
+    const retainer = (this.retainer = new Retainer(retention, opened.retained));
+    if (compactor.compactDone < removableBelow()) mark('compaction resumed after crash');
+    const indexStore = (this.indexStore = new IndexStore(
+      {
+        ...common,
+        flusher,
+        touchedBelow: () => compactor.touchedBelow,
+        isErasing: () => retainer.passes.erasing.aborted,
+        isOn: this.#options.storesIndex,
+      },
+      opened,
+    ));
+    const isFull = (): boolean => hasAlarm(this.alarms(), 'noSpace');
+    this.removal = new Removal({ ...common, flusher, compactor, indexStore, retainer, isFull });
+    this.ranges = new RangeReader(common);
+    this.events = new EventReader(common, views);
+    this.retained = new RetainedReader({ ...common, retainer });
+    const tables = (this.#tables = new TableSnapshots(engine));
+    this.exports = new OpenExports({ ...common, clusterId, tables, published: this.#published });
     this.fileSource = { ...common, retainer };
-    this.checks = new StateChecks({
-      ...common,
-      retainedRevision: () => retainer.retainedRevision,
-      export: () => this.export('whole', false),
-      onExcess: (bytes) => this.removal.noteExcess(bytes),
-    });
+    this.checks = new StateChecks({ ...common, export: () => this.export('retained') });
+    const budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
+    const { hashes } = this;
+    this.#batchBase = { ...parts, source: this.#source, encoders: makeEncoders(), hashes, budget };
   }
 
   applied(): AppliedPosition {
@@ -176,7 +173,7 @@ export class StateStore {
     return this.flusher.flushed.index;
   }
 
-  /** 32 hex digits over all live keys: equal on all members at one index, except in a sweep. */
+  /** 32 hex digits over all live keys: equal on all members at one index. */
   stateHash(): string {
     return hash128ToHex(this.#applied.stateHash);
   }
@@ -191,14 +188,9 @@ export class StateStore {
     return this.#source.leases.get(leaseId);
   }
 
-  /** Keys attached to a lease, in their order. */
-  attachedKeys(leaseId: string, wanted: KeySelection = {}): Promise<readonly Uint8Array[]> {
-    return this.#views.use(({ sweeps, snapshot }) =>
-      selectKeys(
-        (from) => attachedKeyChunks(this.#engine, sweeps, leaseId, snapshot, from),
-        wanted,
-      ),
-    );
+  /** Keys attached to a lease, in their order. It waits for a batch that is being applied. */
+  async attachedKeys(leaseId: string, wanted: KeySelection = {}): Promise<readonly Uint8Array[]> {
+    return this.#serial.runAtOnce(() => attachedKeys(this.index, leaseId, wanted));
   }
 
   /** The current and removed members (R59). */
@@ -221,9 +213,9 @@ export class StateStore {
     return typeof this.#source.sessions.lookUp(writeId) === 'object';
   }
 
-  /** The layout on this member's disk. */
-  schema(): number {
-    return this.#position.schema;
+  /** Whether a value may exceed the default limit of a request. */
+  get hasLargeValues(): boolean {
+    return this.index.largestBytes > STORE_LIMITS.requestBytesMax;
   }
 
   /**
@@ -245,12 +237,12 @@ export class StateStore {
 
   /** A page of the sizes of stored versions. */
   sizes(request: SizesRequest): Promise<SizesPage> {
-    return this.#views.use((view) => readSizes(request, view, this, this.#engine.location));
+    return this.#views.use((view) => readSizes(request, view, this.#scanSource, this.ranges));
   }
 
-  /** See {@link Removal.slice}. */
+  /** See {@link Removal.historySlice}. */
   compactSlice(recordsMax?: number): Promise<boolean> {
-    return this.removal.slice(recordsMax);
+    return this.removal.historySlice(recordsMax);
   }
 
   /** Makes everything applied safe against a power cut; moves `durableAppliedIndex`. */
@@ -262,9 +254,9 @@ export class StateStore {
     return this.#views.use(() => this.#engine.sizeBytes());
   }
 
-  /** The size that clients are told: without retained history. */
-  visibleBytes(): Promise<number> {
-    return this.retainer.size.visibleBytes();
+  /** The size of the live keys' records and of the uncompacted history, before compression. */
+  usedBytes(): number {
+    return this.index.liveBytes + this.index.history.bytesFrom(this.#applied.compactRevision);
   }
 
   /**
@@ -288,9 +280,7 @@ export class StateStore {
 
   /** Starts an export of the current state, while applies continue. The caller closes it. */
   export(content: ExportContent = 'whole', isForPeer = content === 'whole'): StateExport {
-    const omittedSessions = this.#sessionsHash.slice();
-    const layout = content === 'backup' ? { omittedSessions } : { schema: this.schema() };
-    return this.exports.open(layout, isForPeer);
+    return this.exports.open(content, isForPeer);
   }
 
   /**
@@ -300,6 +290,7 @@ export class StateStore {
   async retire(): Promise<void> {
     this.#isClosed = true;
     this.exports.closeAll();
+    await this.indexStore.idle();
     await this.#serial.idle();
     await this.flusher.idle();
     await this.#views.drained();
@@ -311,88 +302,71 @@ export class StateStore {
     this.#isClosed = true;
     this.exports.closeAll();
     await this.#serial.run(() => this.retainer.saveLast());
+    await this.indexStore.last();
     await this.flusher.last();
-    this.#views.close();
   }
 
   *#apply(entries: readonly StateEntry[], confState: Configuration): Steps<BatchResult> {
     assert(entries.length > 0, 'a batch has an entry');
-    const { faults } = this.#options;
+    const { faults, wantsPrevious } = this.#options;
     for (let rest = entries; ;) {
-      const batch = yield* stageBatch(rest, confState, this.#batchBase());
-      const { records, outcome } = batch;
+      const batch = yield* stageBatch(rest, confState, this.#applied, this.#batchBase);
+      const { records, staged, results } = batch;
       this.retainer.addTo(batch);
       const stall = faults('applyBeforeBatch');
       if (stall) yield () => stall;
+      const events = new BatchEvents(staged.revisions, batch.tools, wantsPrevious);
+      let listed = yield* events.complete();
       const sync = this.syncEveryBatch && (batch.changesRules || !this.#engine.syncSoon);
-      if (sync || outcome.sweeps.length > 0 || records.tryWrite?.() !== true) {
-        this.#position = yield* waitFor(() => this.#writeBehindView(batch, sync));
+      if (sync || records.tryWrite?.() !== true) {
+        this.#tables.beginWrite();
+        yield () => records.write({ sync }).then(() => faults('applyAfterBatch'));
+        listed = yield* events.complete();
       } else {
-        // Nothing hides the batch from reads, so a test may crash here, but not stall.
+        // Nothing hides the batch from exports, so a test may crash here, but not stall.
         assert(!faults('applyAfterBatch'), 'a batch that was written at once is published at once');
-        this.#position = batch.position;
       }
       if (this.syncEveryBatch) this.#engine.syncSoon?.();
-      this.#publish(batch);
+      const isAll = results.length === rest.length;
+      const outcome = this.#publish(batch, isAll ? rest : rest.slice(0, results.length), listed);
       const flushBegun = this.flusher.beginIfDue(this.#applied);
       if (flushBegun) yield () => flushBegun;
-      if (outcome.entries.length === rest.length) return outcome;
-      rest = rest.slice(outcome.entries.length);
+      if (isAll) return outcome;
+      rest = rest.slice(results.length);
     }
-  }
-
-  #batchBase(): BatchBase {
-    const { applied, schema, sweeps } = this.#position;
-    return {
-      applied,
-      schema,
-      sweeps,
-      engine: this.#engine,
-      ranges: this.ranges,
-      tuning: this.tuning,
-      budget: this.#budget,
-      source: this.#source,
-      lookups: this.#lookups,
-      encoders: this.#encoders,
-      hashes: this.hashes,
-    };
-  }
-
-  /** Waits for the engine, while reads see the earlier state. Gives the position to publish. */
-  async #writeBehindView(
-    { records, position }: StagedBatch,
-    sync: boolean,
-  ): Promise<StoredPosition> {
-    this.#views.beginWrite();
-    await records.write({ sync });
-    await this.#options.faults('applyAfterBatch');
-    return position.sweeps === this.#position.sweeps
-      ? position
-      : this.sweeper.makeReadable(position);
   }
 
   /** From here on reads see the batch; its events are queued in the same turn. */
-  #publish({ staged, outcome }: StagedBatch): void {
+  #publish(
+    { staged, applied, results }: StagedBatch,
+    entries: readonly StateEntry[],
+    { changes, unlisted }: Pick<BatchResult, 'changes' | 'unlisted'>,
+  ): BatchResult {
+    this.#applied = applied;
     this.#source.advance(staged);
-    for (const key of staged.changedKeys.values()) this.counter.apply(key, staged.revision);
-    this.changes.apply(staged, outcome.sweeps.at(-1));
-    for (const sweep of outcome.sweeps) {
-      mark('sweep queued');
-      this.#source.forget();
-      this.counter.forget(sweep);
-    }
-    this.#sessionsHash.set(staged.sessions.hash);
+    this.#publishHashes();
+    this.#tables.endWrite();
+    let changeCount = 0;
+    for (const revision of staged.revisions) changeCount += revision.changeCount;
     this.grownBytes += staged.grownBytes;
-    for (const { events } of outcome.changes) {
-      this.compactor.changesSinceSlice += events.length;
-      this.retainer.size.applied(events);
-    }
-    this.sweeper.applied(outcome);
-    this.#views.endWrite();
+    this.compactor.changesSinceSlice += changeCount;
+    this.indexStore.applied(changeCount, staged.grownBytes);
+    const { revision, compactRevision, index: appliedIndex } = applied;
+    const outcome = {
+      entries,
+      results,
+      changes,
+      unlisted,
+      revision,
+      compactRevision,
+      appliedIndex,
+    };
     this.#options.onApplied(outcome);
+    return outcome;
   }
 
-  get #applied(): AppliedRecord {
-    return this.#position.applied;
+  #publishHashes(): void {
+    this.#published.keysHash.set(this.index.hash);
+    this.#published.sessionsHash.set(this.#source.sessions.hash);
   }
 }

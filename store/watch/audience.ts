@@ -52,6 +52,15 @@ export class Audience {
     return need;
   }
 
+  /** Whether a watcher of this key takes previous pairs. */
+  wantsPrevious(key: Uint8Array): boolean {
+    let isWanted = false;
+    for (const { filter, index } of this.#forms.values()) {
+      if (filter.noPrevious !== true) index.match(key, () => (isWanted = true));
+    }
+    return isWanted;
+  }
+
   /** The batches that these changes produce for each group: whole revisions, in order. */
   batches(
     changes: readonly RevisionEvents[],

@@ -134,6 +134,11 @@ export class WatchHub {
     for (const watcher of this.#progressWanted) this.#offerProgress(watcher);
   }
 
+  /** Whether {@link publish} needs the previous pair in this key's events. */
+  wantsPrevious(key: Uint8Array): boolean {
+    return this.#synced.wantsPrevious(key);
+  }
+
   /** Makes the synced watchers whose range is affected read the next revisions from history. */
   fallBehind(isAffected: (range: KeyRange) => boolean, revision: Revision): void {
     for (const watcher of this.#watchers) {
@@ -219,17 +224,6 @@ export class WatchHub {
       }
     };
     return { revision, fromSub, needs: (kind, key) => audience.needs(kind, key), provide };
-  }
-
-  /**
-   * Handles a revision whose events cannot be read yet. Unaffected watchers pass it. The others are
-   * blocked and returned, and the owner unblocks them once it can be read.
-   */
-  postpone(revision: Revision, isAffected: (range: KeyRange) => boolean): readonly Watcher[] {
-    const waiting = this.#at(revision).filter(({ range, sub }) => sub > 0 || isAffected(range));
-    for (const watcher of waiting) this.#block(watcher);
-    this.provide(revision, revision, []);
-    return waiting;
   }
 
   /** Resumes a watcher whose sink has room again. */

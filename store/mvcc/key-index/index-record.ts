@@ -3,8 +3,9 @@
  * arrays as they are in memory, so a machine of the other byte order finds a wrong hash.
  *
  *   key    00 index
- *   body   varint generation · varint parts · varint bytes · varint revision · 16 bytes hash ·
- *          varint largestBytes · varint first · varint end · varint removedBytes · varint chunkEntries
+ *   body   varint generation · varint parts · varint bytes · varint revision ·
+ *          varint compactDone · 16 bytes hash · varint largestBytes · varint first · varint end ·
+ *          varint removedBytes · varint chunkEntries
  *
  *   key    88 ‖ u64(generation) ‖ u32(part)
  *   body   items, each one of: 00 · bytes prefix · bytes suffixes · bytes entries    (a page)
@@ -27,6 +28,8 @@ export interface IndexRecord {
   readonly bytes: number;
   /** The index has the changes up to this revision. */
   readonly revision: number;
+  /** As it was stored then. */
+  readonly compactDone: number;
   readonly hash: Hash128;
   readonly largestBytes: number;
   readonly history: Omit<HistoryImage, 'chunks'>;
@@ -45,7 +48,7 @@ const ITEMS = { page: 0, chunk: 1, lease: 2 } as const;
 export function putIndexRecord(writer: RecordWriter, sink: RecordSink, record: IndexRecord): void {
   writer.key(NAMESPACE.meta).raw(META_KEYS.index.subarray(1)).body();
   writer.varint(record.generation).varint(record.parts).varint(record.bytes);
-  writer.varint(record.revision);
+  writer.varint(record.revision).varint(record.compactDone);
   for (const lane of record.hash) writer.u32(lane >>> 0);
   const { first, end, removedBytes, chunkEntries } = record.history;
   writer.varint(record.largestBytes).varint(first).varint(end).varint(removedBytes);
@@ -59,6 +62,7 @@ export function decodeIndexRecord(location: string, value: Uint8Array): IndexRec
     parts: body.next(),
     bytes: body.next(),
     revision: body.next(),
+    compactDone: body.next(),
     hash: Int32Array.from({ length: 4 }, () => body.u32()),
     largestBytes: body.next(),
     history: {

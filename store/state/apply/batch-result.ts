@@ -1,7 +1,7 @@
 /** What goes into an apply and what comes out of it. */
 import type { Command, CommandResult } from '../../command';
 import type { Revision } from '../../kv';
-import type { Configuration, Sweep } from '../../mvcc';
+import type { Configuration, UnlistedRevision } from '../../mvcc';
 import type { RevisionEvents } from '../../watch';
 
 /** One committed entry; no command for empty entries and membership changes. */
@@ -30,9 +30,10 @@ export interface BatchResult {
   readonly entries: readonly StateEntry[];
   /** A result for each entry, in order; undefined for entries without a command. */
   readonly results: readonly (CommandResult | undefined)[];
+  /** An event has its previous pair only if `StateStoreOptions.wantsPrevious` said so. */
   readonly changes: readonly RevisionEvents[];
   /** The revisions that are not in `changes`, because their events are too many. */
-  readonly sweeps: readonly Sweep[];
+  readonly unlisted: readonly UnlistedRevision[];
   /** After the batch. */
   readonly revision: Revision;
   readonly compactRevision: Revision;

@@ -1,98 +1,68 @@
 /**
- * What one command reads. Single keys come from the staged state, synchronously. Everything else
- * waits for the engine, unless the range cache has it.
+ * What one command reads. The index has the changes of the batch's earlier commands, and the batch
+ * has their values. No removal runs beside an apply.
  */
-import { waitFor, type Steps } from '../../../base/async/steps';
-import type { KvEngine } from '../../engine';
-import { isEmptyRange, isInRange } from '../../key-range';
-import type { KeyRange, KeyValue, Revision } from '../../kv';
-import type { CurrentRecord, StagedState, SweepQueue, TxnSource } from '../../mvcc';
+import type { Steps } from '../../../base/async/steps';
+import type { KeyValue, Revision } from '../../kv';
+import type { StagedState, TxnSource } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
+import { walkRange } from '../read/range-walk';
+import type { RecordReader } from '../read/record-reader';
 import type { TurnBudget } from '../read/turn-budget';
-import type { RangeReader } from '../read/range-reader';
-import type { CurrentSource } from './current-source';
-import { requireInEngine } from './engine-lag';
-import type { KeyLookups } from './key-lookups';
 
-/** The state before a batch. It does not change while the batch is staged. */
-export interface StoredState {
-  readonly engine: KvEngine;
-  readonly ranges: RangeReader;
-  readonly sweeps: SweepQueue;
+/** What a batch's commands work with. */
+export interface BatchTools {
+  /** Knows the batch's own records too. */
+  readonly records: RecordReader;
   readonly tuning: StoreTuning;
   readonly budget: TurnBudget;
-  readonly source: CurrentSource;
-  readonly lookups: KeyLookups;
 }
+
+/** What passing a key costs, in bytes of values. */
+export const KEY_WORK_BYTES = 256;
 
 /** The state before one command. Valid until that command stages a change. */
 export class CommandSource implements TxnSource {
   readonly revision: Revision;
   readonly compactRevision: Revision;
   readonly #state: StagedState;
-  readonly #stored: StoredState;
+  readonly #tools: BatchTools;
 
-  constructor(state: StagedState, stored: StoredState) {
+  constructor(state: StagedState, tools: BatchTools) {
     this.revision = state.revision;
     this.compactRevision = state.compactRevision;
     this.#state = state;
-    this.#stored = stored;
+    this.#tools = tools;
   }
 
   get ranges(): TxnSource['ranges'] {
-    const { ranges, budget } = this.#stored;
+    const state = this.#state;
+    const { index } = state;
+    const { records, tuning, budget } = this.#tools;
+    const source = { index, records, tuning, pause: budget.pause };
     return {
-      count: async (range, revision) => {
-        const count = this.#cached(range, revision)?.length;
-        if (count !== undefined) return { revision, count };
-        return ranges.count(range, this.#inEngine(revision, range));
-      },
-      walk: async (range, revision, take) => {
-        const cached = this.#cached(range, revision);
-        if (cached === undefined) return ranges.walk(range, this.#inEngine(revision, range), take);
-        for (const { keyValue } of cached) {
-          if (budget.isDueAfter(keyValue)) await budget.pause();
-          if (!take(keyValue)) return false;
-        }
-        return true;
-      },
+      count: (range, revision) =>
+        Promise.resolve({ revision, count: index.count(range, revision) }),
+      walk: (range, revision, take, keysOnly) =>
+        walkRange(source, { range, revision, keysOnly }, (pair) => {
+          state.readBytes += KEY_WORK_BYTES + pair.value.length;
+          return take(pair);
+        }),
     };
-  }
-
-  *prefetch(range: KeyRange): Steps<void> {
-    if (isEmptyRange(range) || this.#cached(range, this.revision) !== undefined) return;
-    const { engine, sweeps, source } = this.#stored;
-    requireInEngine(this.#state, this.#stored.tuning, ({ key }) => isInRange(key, range));
-    yield () => source.rangeCache.load(engine, sweeps, range);
   }
 
   hasLease(leaseId: string): boolean {
     return this.#state.lease(leaseId) !== undefined;
   }
 
-  *get(key: Uint8Array, revision: Revision): Steps<KeyValue | undefined> {
-    const { budget } = this.#stored;
-    if (revision !== this.revision) {
-      const stored = this.#inEngine(revision);
-      return yield* waitFor(() => budget.get(key, stored));
-    }
-    const keyValue = this.#state.current(key)?.keyValue;
+  *get(key: Uint8Array, revision: Revision, keysOnly = false): Steps<KeyValue | undefined> {
+    const version = this.#state.index.find(key, revision);
+    if (version === undefined) return undefined;
+    if (keysOnly && version.pair !== undefined) return version.pair;
+    const { records, budget } = this.#tools;
+    const keyValue = yield* records.one(version);
+    this.#state.readBytes += version.bytes;
     if (budget.isDueAfter(keyValue)) yield budget.pause;
     return keyValue;
-  }
-
-  #cached(range: KeyRange, revision: Revision): readonly CurrentRecord[] | undefined {
-    return revision === this.revision ? this.#stored.source.rangeCache.get(range) : undefined;
-  }
-
-  /** The revision at which the engine has the same pairs. */
-  #inEngine(revision: Revision, range?: KeyRange): Revision {
-    const state = this.#state;
-    const { tuning } = this.#stored;
-    if (revision <= state.baseRevision) return revision;
-    // A batch does not keep the versions between its first and its last.
-    if (range === undefined || revision < this.revision) requireInEngine(state, tuning);
-    else requireInEngine(state, tuning, ({ key }) => isInRange(key, range));
-    return state.baseRevision;
   }
 }

@@ -2,7 +2,7 @@
  * Applies one command to the staged state: the exhaustive switch over the union of commands. A
  * rejected command changes nothing (S20); nothing here depends on the member (S2).
  */
-import { waitFor, type Steps } from '../../../base/async/steps';
+import type { Steps } from '../../../base/async/steps';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { hasAlarm, withAlarm } from '../../alarm';
 import { txnAnswerBytes } from '../../answer-size';
@@ -23,34 +23,33 @@ import {
   type Configuration,
   type StagedState,
 } from '../../mvcc';
-import { attachedKeyChunks, selectKeys } from './attached-keys';
-import { CommandSource, type StoredState } from './command-source';
-import { requireInEngine } from './engine-lag';
+import { attachedKeys } from '../read/attached-keys';
+import { CommandSource, type BatchTools } from './command-source';
 import { stageChanges, stageLeaseEnds } from './stage-changes';
 
-/** Evaluates the command of an entry. It stages nothing before its last `requireInEngine`. */
+/** Evaluates the command of an entry. */
 export function* evaluateCommand(
   state: StagedState,
   command: Command,
   { index, term }: { readonly index: number; readonly term: number },
-  stored: StoredState,
+  tools: BatchTools,
 ): Steps<CommandResult> {
   const { alarms, auth } = state;
   let refusal = refusedByAlarms(alarms, command);
-  if (auth.isEnabled) refusal ??= yield* authorize(state, command, stored);
+  if (auth.isEnabled) refusal ??= authorize(state, command);
   if (refusal !== undefined) return failed(state, refusal);
   switch (command.kind) {
     case 'put':
     case 'deleteRange':
     case 'txn':
-      return yield* applyTxn(state, command, stored);
+      return yield* applyTxn(state, command, tools);
     case 'compact':
       return compact(state, command.revision);
     case 'leaseGrant':
       return grantLease(state, command);
     case 'leaseRevoke':
     case 'leaseExpire':
-      return yield* waitFor(() => endLeases(state, command, term, stored));
+      return yield* endLeases(state, command, term, tools);
     case 'leaseCheckpoint': {
       for (const { leaseId, remainingSeconds } of command.checkpoints) {
         const lease = command.term === term ? state.lease(leaseId) : undefined;
@@ -79,77 +78,55 @@ export function* evaluateCommand(
   }
 }
 
-/** Checks the command itself, and then the keys of each lease that this check asked for (S51). */
-function* authorize(
-  state: StagedState,
-  command: Command,
-  { engine, sweeps, tuning }: StoredState,
-): Steps<StoreError | undefined> {
-  const { auth } = state;
-  const leaseIds = new Set<string>();
-  const refusal = refusedByRights(auth, command, (leaseId) => {
-    leaseIds.add(leaseId);
-    return [];
+/** Of a lease that the command names, one key that the user may not write is enough (S51). */
+function authorize({ auth, index }: StagedState, command: Command): StoreError | undefined {
+  return refusedByRights(auth, command, (leaseId) => {
+    const rights = command.caller && rightsOf(auth, command.caller);
+    if (typeof rights !== 'object') return [];
+    return attachedKeys(index, leaseId, { except: rights.writable, bytesMax: 0 });
   });
-  const rights = command.caller && rightsOf(auth, command.caller);
-  if (refusal !== undefined || typeof rights !== 'object') return refusal;
-  for (const leaseId of leaseIds) {
-    requireInEngine(
-      state,
-      tuning,
-      (pair) => pair.leaseId === leaseId && rights.writable.rangeOf(pair.key) === undefined,
-    );
-    const forbidden = yield* waitFor(() =>
-      selectKeys((from) => attachedKeyChunks(engine, sweeps, leaseId, undefined, from), {
-        except: rights.writable,
-        bytesMax: 0,
-      }),
-    );
-    if (forbidden.length > 0) return refusedByRights(auth, command, () => forbidden);
-  }
-  return undefined;
 }
 
 function* applyTxn(
   state: StagedState,
   command: Extract<CommandBody, { kind: 'put' | 'deleteRange' | 'txn' }>,
-  stored: StoredState,
+  tools: BatchTools,
 ): Steps<CommandResult> {
   const isTxn = command.kind === 'txn';
   const txn = isTxn ? command.txn : { compare: [], success: [command], failure: [] };
-  const source = new CommandSource(state, stored);
+  const source = new CommandSource(state, tools);
   const verdict = yield* evaluateTxn(txn, source, STORE_LIMITS.heldBytesPerTxnMax);
   if ('failure' in verdict) return failed(state, verdict.failure);
   const { changes, result } = verdict;
-  yield* stageChanges(changes, state, stored);
+  yield* stageChanges(changes, state, tools);
   const { revision } = state;
   if (result === undefined) {
     // The proposer alone then builds the result, from history.
     const again = { kind: 'reevaluate', revision: source.revision } as const;
     return { kind: 'repeat', outcome: isTxn ? again : { kind: 'done', revision } };
   }
-  state.readBytes += txnAnswerBytes(result, stored.tuning.batchLimits.bytesMax);
+  state.readBytes += txnAnswerBytes(result, tools.tuning.batchLimits.bytesMax);
   if (isTxn) return { kind: 'txn', result };
   const only = result.results[0] as Extract<OperationResult, { kind: 'put' | 'deleteRange' }>;
   return { ...only, revision };
 }
 
-async function endLeases(
+function* endLeases(
   state: StagedState,
   command: Extract<CommandBody, { kind: 'leaseRevoke' | 'leaseExpire' }>,
   term: number,
-  stored: StoredState,
-): Promise<CommandResult> {
+  tools: BatchTools,
+): Steps<CommandResult> {
   if (command.kind === 'leaseRevoke') {
     const { leaseId } = command;
     if (state.lease(leaseId) === undefined) return failed(state, leaseNotFound(leaseId));
-    const deleted = await stageLeaseEnds(new Set([leaseId]), state, stored);
+    const deleted = yield* stageLeaseEnds(new Set([leaseId]), state, tools);
     return { kind: 'leaseRevoke', revision: state.revision, deleted };
   }
   // Only an expiry proposed in the entry's own term may end leases (S40).
   const leaseIds = command.term === term ? command.leaseIds : [];
   const expired = leaseIds.filter((leaseId) => state.lease(leaseId) !== undefined);
-  await stageLeaseEnds(new Set(expired), state, stored);
+  yield* stageLeaseEnds(new Set(expired), state, tools);
   return { kind: 'leaseExpire', revision: state.revision, expired };
 }
 

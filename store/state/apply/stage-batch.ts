@@ -5,30 +5,39 @@
 import { assert } from '../../../base/assert';
 import type { Steps } from '../../../base/async/steps';
 import { mark } from '../../../base/mark';
+import type { Clock } from '../../../base/ports/clock';
 import { outcomeOf, sessionExpired, type CommandResult } from '../../command';
-import type { EngineBatch } from '../../engine';
-import { LATEST_SCHEMA_VERSION, StagedState, USUAL_SCHEMA_VERSION } from '../../mvcc';
-import type { Configuration, Encoders } from '../../mvcc';
+import type { EngineBatch, KvEngine } from '../../engine';
+import { StagedState } from '../../mvcc';
+import type { AppliedRecord, Configuration, Encoders, StateSource } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
 import type { WriteId } from '../../write-id';
 import type { StateHashes } from '../integrity/state-hashes';
-import { putPosition, type StoredPosition } from '../sweep/stored-position';
-import type { BatchResult, StateEntry } from './batch-result';
-import type { StoredState } from './command-source';
-import { NEEDS_NEXT_BATCH } from './engine-lag';
+import { RecordReader } from '../read/record-reader';
+import type { TurnBudget } from '../read/turn-budget';
+import type { StateEntry } from './batch-result';
+import type { BatchTools } from './command-source';
 import { evaluateCommand, evaluateConfChange } from './evaluate';
 
-/** The state before a batch, and the tools to evaluate it. */
-export interface BatchBase extends StoredState, StoredPosition {
+/** The parts of a state that its batches work on. */
+export interface BatchBase {
+  readonly engine: KvEngine;
+  readonly source: StateSource;
   readonly encoders: Encoders;
   readonly hashes: StateHashes;
+  readonly budget: TurnBudget;
+  readonly tuning: StoreTuning;
+  readonly clock: Clock | undefined;
 }
 
-/** A batch that is ready to be written. */
+/** A batch that is ready to be written. The index and the sessions have its changes already. */
 export interface StagedBatch {
   readonly records: EngineBatch;
   readonly staged: StagedState;
-  readonly position: StoredPosition;
-  readonly outcome: BatchResult;
+  readonly tools: BatchTools;
+  readonly applied: AppliedRecord;
+  /** A result for each of the leading entries that it has. */
+  readonly results: readonly (CommandResult | undefined)[];
   /**
    * Whether it changes users, members or alarms. A member that starts acts on these
    * before it has applied its log again (S6).
@@ -40,68 +49,48 @@ export interface StagedBatch {
 export function* stageBatch(
   entries: readonly StateEntry[],
   configuration: Configuration,
-  base: BatchBase,
+  before: AppliedRecord,
+  { engine, source, encoders, hashes, budget, tuning, clock }: BatchBase,
 ): Steps<StagedBatch> {
-  const { encoders, hashes, tuning, lookups } = base;
-  const records = base.engine.batch();
-  const staged = new StagedState(base, base.source, encoders, records);
+  const records = engine.batch();
+  const staged = new StagedState(before, source, encoders, records);
+  const { unwritten } = staged;
+  const syncRecords = tuning.lookups.applySyncRecords;
+  const reader = new RecordReader({ engine, tuning, clock, syncRecords, unwritten });
+  const tools = { records: reader, tuning, budget };
   const results: (CommandResult | undefined)[] = [];
   for (const entry of entries) {
     const { index, command } = entry;
-    const applied = base.applied.index + results.length;
+    const applied = before.index + results.length;
     assert(index === applied + 1, 'entries are applied in order (R32)', { index, applied });
-    if (lookups.needsPrefetch(entry)) yield () => lookups.prefetch(entries.slice(results.length));
     if (entry.isConfChange === true) {
       assert(entry === entries.at(-1), 'a change of the membership ends its batch (R52)');
       evaluateConfChange(staged, command, configuration);
     }
     let result = command?.writeId && earlierResult(staged, command.writeId);
     if (command !== undefined && result === undefined) {
-      const { length } = records;
       const { revision, sessions } = staged;
-      try {
-        result = yield* evaluateCommand(staged, command, entry, base);
-      } catch (error) {
-        if (error !== NEEDS_NEXT_BATCH) throw error;
-        assert(records.length === length, 'an abandoned command has staged nothing');
-        mark('command moved to the next batch');
-        break;
-      }
+      result = yield* evaluateCommand(staged, command, entry, tools);
       if (command.writeId) sessions.record(command.writeId, outcomeOf(result, revision), index);
     }
     results.push(result);
-    const hasSweep = staged.sweeps !== base.sweeps;
-    if (hasSweep || hashes.isKept(index)) hashes.add(index, staged.stateHash(), staged.sweeps);
-    // Later commands would still see the keys of a sweep. Evaluation blocks the event loop, so
-    // lookups of large values end a batch well below the limit.
-    if (hasSweep || staged.readBytes > tuning.batchLimits.bytesMax / 8) break;
+    if (hashes.isKept(index)) hashes.add(index, staged.stateHash());
+    // Evaluation blocks the event loop, so reads and deletes end a batch well below the limit.
+    if (staged.readBytes > tuning.batchLimits.bytesMax / 8) break;
   }
   const last = entries[results.length - 1] as StateEntry;
   const isAll = results.length === entries.length;
   const applied = staged.finish(
     last.index,
     last.term,
-    isAll ? configuration : base.applied.configuration,
+    isAll ? configuration : before.configuration,
   );
-  const needed = entries.some(isLarge) ? LATEST_SCHEMA_VERSION : USUAL_SCHEMA_VERSION;
-  const position = { applied, schema: Math.max(base.schema, needed), sweeps: staged.sweeps };
-  putPosition(encoders.writer, records, base, position);
-  const outcome = {
-    entries: isAll ? entries : entries.slice(0, results.length),
-    results,
-    changes: staged.changes,
-    sweeps: staged.sweeps.sweeps.slice(base.sweeps.sweeps.length),
-    revision: applied.revision,
-    compactRevision: applied.compactRevision,
-    appliedIndex: applied.index,
-  };
-  const { source } = base;
   const changesRules =
     staged.auth !== source.auth ||
     last.isConfChange === true ||
     staged.members !== source.members ||
     staged.alarms !== source.alarms;
-  return { records, staged, position, outcome, changesRules };
+  return { records, staged, tools, applied, results, changesRules };
 }
 
 /** An identified write is evaluated at most once (S54). Undefined if it is new. */
@@ -117,8 +106,4 @@ function earlierResult(
   }
   mark('repeated write not applied again');
   return { kind: 'repeat', outcome: known };
-}
-
-function isLarge({ command }: StateEntry): boolean {
-  return command?.kind === 'txn' && command.isLarge === true;
 }

@@ -1,8 +1,7 @@
 /**
  * The integrity check at open. LevelDB may open without an error after losing batches from the
  * middle of its log. That log holds only writes since the last flush, so this checks those for
- * gaps: the journal must be linked from `flushed` to `applied`, and the revision log must be
- * complete and end with the log CRC that `applied` records.
+ * gaps: the journal must be linked from `flushed` to `applied`.
  *
  * A failed check is final: the directory is not repaired in place (S7).
  */
@@ -11,23 +10,18 @@ import { chunksOf, type EngineEntry, type EngineRange, type KvEngine } from '../
 import {
   corrupt,
   decodeJournal,
-  decodeRevisionLog,
   journalKey,
   NAMESPACE,
   namespaceBounds,
-  revisionBounds,
   type AppliedRecord,
   type FlushedRecord,
-  type SweepQueue,
 } from '../../mvcc';
-import { RevisionLogCheck } from './revision-log-check';
 
 /** Checks what was applied after `flushed`. Throws `STORE_CORRUPT` on a gap or corruption. */
 export async function checkIntegrity(
   engine: KvEngine,
   applied: AppliedRecord,
   flushed: FlushedRecord,
-  sweeps: SweepQueue,
 ): Promise<void> {
   const { location } = engine;
   if (applied.index < flushed.index || applied.revision < flushed.revision) {
@@ -39,8 +33,6 @@ export async function checkIntegrity(
     );
   }
   await checkJournal(engine, applied, flushed);
-  // After a sweep the log is incomplete. Recomputing its log CRCs finds the gaps instead.
-  if (sweeps.staleCrcs === undefined) await checkRevisionLog(engine, applied, flushed);
 }
 
 async function checkJournal(
@@ -85,27 +77,6 @@ function checkLastFlush(engine: KvEngine, { index, link }: FlushedRecord): void 
   if (value !== undefined && decodeJournal(engine.location, key, value).link === link) return;
   mark('engine gap found at open');
   throw corrupt(engine.location, `durable data up to entry ${String(index)} is missing`);
-}
-
-async function checkRevisionLog(
-  engine: KvEngine,
-  applied: AppliedRecord,
-  flushed: FlushedRecord,
-): Promise<void> {
-  const { location } = engine;
-  // Compaction may have removed revisions below the compact revision, but no others.
-  const isTrimmed = applied.compactRevision > flushed.revision + 1;
-  const first = isTrimmed ? applied.compactRevision : flushed.revision + 1;
-  const check = new RevisionLogCheck({
-    location,
-    first,
-    logCrc: isTrimmed ? undefined : flushed.logCrc,
-  });
-  const bounds = revisionBounds(NAMESPACE.revisionLog, first);
-  for await (const { key, value } of entriesOf(engine, bounds)) {
-    check.add(decodeRevisionLog(location, key, value));
-  }
-  check.end(applied);
 }
 
 async function* entriesOf(engine: KvEngine, range: EngineRange): AsyncGenerator<EngineEntry> {

@@ -1,11 +1,12 @@
 /**
  * Rereads a whole state to find corruption that the check at open does not cover or that arose
- * later, including keys that a corrupt LevelDB block hides without an error. It runs a snapshot
- * export through the checks of a snapshot receiver.
+ * later. It runs an export, which compares the records with the index, through the checks of a
+ * snapshot receiver.
  */
-import { hash128ToHex } from '../../../base/encoding/hash128';
+import { addHash128, emptyHash128 } from '../../../base/encoding/hash128';
 import type { StoreError } from '../../errors';
-import { corrupt } from '../../mvcc';
+import { corrupt, hashPair, type IndexReader } from '../../mvcc';
+import { isVisible } from '../read/change-scan';
 import { ReceivedRecords } from '../snapshot/received-records';
 import { SnapshotStreamParser } from '../snapshot/snapshot-format';
 import type { StateExport } from '../snapshot/state-export';
@@ -16,6 +17,7 @@ const PIECE_BYTES = 64 * 1024;
 /** Verifies and closes `source`. Resolves with the bytes read, or fails with `STORE_CORRUPT`. */
 export async function scrubState(
   source: StateExport,
+  index: IndexReader,
   location: string,
   pause: (bytes: number) => Promise<void>,
 ): Promise<number> {
@@ -23,6 +25,7 @@ export async function scrubState(
   const { applied } = await source.meta();
   const records = new ReceivedRecords(applied, { location, refuse });
   const parser = new SnapshotStreamParser();
+  const keysHash = emptyHash128();
   let bytes = 0;
   try {
     for (;;) {
@@ -30,15 +33,14 @@ export async function scrubState(
       if (piece === undefined) break;
       for (const item of parser.take(piece)) {
         if (item.kind === 'end') records.end(item.counts);
-        else records.add(item.key, item.value);
+        const change = item.kind === 'record' ? records.add(item.key, item.value) : undefined;
+        if (change?.kind !== 'put' || !isVisible(index, change, applied.revision)) continue;
+        addHash128(keysHash, hashPair(change.keyValue, change.sub));
       }
       bytes += piece.length;
       await pause(piece.length);
     }
-    const [found, expected] = [records.stateHash, applied.stateHash].map(hash128ToHex);
-    if (found !== expected) {
-      throw refuse(`state hash mismatch: got ${String(found)}, expected ${String(expected)}`);
-    }
+    records.checkSums(keysHash);
     return bytes;
   } finally {
     source.close();

@@ -1,7 +1,7 @@
 /** Looks for corruption in a state that is in use, and records it (S7). */
 import type { KvEngine } from '../../engine';
 import { storeError, type StoreError } from '../../errors';
-import { putDamaged, RecordWriter, type AppliedRecord } from '../../mvcc';
+import { putDamaged, RecordWriter, type IndexReader } from '../../mvcc';
 import type { ChoreQueue } from '../chore-queue';
 import type { StateExport } from '../snapshot/state-export';
 import { ReceivedCheck } from './received-check';
@@ -13,12 +13,11 @@ type Pause = (bytes: number) => Promise<void>;
 export interface StateChecksOptions {
   readonly engine: KvEngine;
   readonly serial: ChoreQueue;
-  readonly applied: () => AppliedRecord;
-  readonly retainedRevision: () => number;
+  readonly index: IndexReader;
+  /** See `Retainer.removableBelow`. */
+  readonly removableBelow: () => number;
   readonly isClosed: () => boolean;
   readonly export: () => StateExport;
-  /** Called after a scrub, with how much larger the files were than the records. */
-  readonly onExcess: (bytes: number) => void;
 }
 
 /** Each check calls `pause` after each piece, and fails with `STORE_CORRUPT` on a mismatch. */
@@ -30,11 +29,9 @@ export class StateChecks {
 
   constructor(options: StateChecksOptions) {
     this.#options = options;
-    const check = async (pause: Pause): Promise<number> =>
-      this.#checkRecords(pause, await options.engine.sizeBytes());
     this.received = new ReceivedCheck({
       ...options,
-      check: (pause) => check(pause).finally(() => this.#throwIfReplaced()),
+      check: (pause) => this.#checkRecords(pause).finally(() => this.#throwIfReplaced()),
     });
   }
 
@@ -43,31 +40,16 @@ export class StateChecks {
     return this.#options.engine.damage;
   }
 
-  /** Whether a scrub is reading an earlier state. */
+  /** Whether a scrub keeps compacted history from being removed. */
   get pinsRemoved(): boolean {
-    const { revision, compactRevision } = this.#options.applied();
-    return [...this.#scrubbed].some(
-      ({ view }) =>
-        view.retainedRevision !== this.#options.retainedRevision() ||
-        view.revision !== revision ||
-        view.compactRevision !== compactRevision,
-    );
+    const removableBelow = this.#options.removableBelow();
+    return [...this.#scrubbed].some(({ view }) => view.pinnedRevision < removableBelow);
   }
 
   /** Verifies the files and all records, and gives the bytes read. An abort is `STORE_STOPPED`. */
   async scrub(pause: Pause, signal?: AbortSignal): Promise<number> {
-    const fileBytes = await this.#checkFiles(pause, 'all');
-    return fileBytes + (await this.#checkRecords(pause, fileBytes, signal));
-  }
-
-  /** Verifies the files that were used since the last call. */
-  usedFiles(pause: Pause): Promise<number> {
-    return this.#checkFiles(pause, 'used');
-  }
-
-  /** See `KvEngine.checkMergedFiles`. */
-  async mergedFiles(): Promise<number> {
-    return (await this.#options.engine.checkMergedFiles?.()) ?? 0;
+    const fileBytes = await this.#checkFiles(pause);
+    return fileBytes + (await this.#checkRecords(pause, signal));
   }
 
   /** Whether the start has left files to verify. */
@@ -92,22 +74,20 @@ export class StateChecks {
     await serial.run(write).catch(write);
   }
 
-  async #checkRecords(pause: Pause, fileBytes: number, signal?: AbortSignal): Promise<number> {
-    const { engine, onExcess } = this.#options;
+  async #checkRecords(pause: Pause, signal?: AbortSignal): Promise<number> {
+    const { engine, index } = this.#options;
     this.#throwIfReplaced();
     const source = this.#options.export();
     this.#scrubbed.add(source);
     signal?.addEventListener('abort', () => source.close());
-    const stateBytes = await scrubState(source, engine.location, pause).finally(() =>
+    return scrubState(source, index, engine.location, pause).finally(() =>
       this.#scrubbed.delete(source),
     );
-    onExcess(fileBytes - stateBytes);
-    return stateBytes;
   }
 
   /** The files of a replaced state are being deleted, which is not corruption. */
-  #checkFiles(pause: Pause, scope: 'all' | 'used'): Promise<number> {
-    return this.#options.engine.checkFiles(pause, scope).finally(() => this.#throwIfReplaced());
+  #checkFiles(pause: Pause): Promise<number> {
+    return this.#options.engine.checkFiles(pause).finally(() => this.#throwIfReplaced());
   }
 
   #throwIfReplaced(): void {

@@ -1,34 +1,14 @@
 /**
- * Reads past events for lagging watches, from the revision log. A revision that is too large for
- * memory is read in parts, and one whose sweep is unfinished not yet (S9).
+ * Reads past events for lagging watches, from the stored changes. A revision that is too large for
+ * memory is read in parts (S9).
  */
-import { assert } from '../../../base/assert';
 import { mark } from '../../../base/mark';
-import { chunksOf, type KvEngine } from '../../engine';
-import type { HistoryHash, KeyRange, Revision, WatchEvent } from '../../kv';
-import {
-  checkReadRevision,
-  compactedError,
-  decodeRevisionLog,
-  NAMESPACE,
-  revisionBounds,
-  revisionLogKey,
-  sweepTouches,
-  type Bounds,
-  type RevisionLogRecord,
-} from '../../mvcc';
+import type { HistoryHash, KeyValue, Revision, WatchEvent } from '../../kv';
+import { checkReadRevision, compactedError, tombstone, type RecordName } from '../../mvcc';
 import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
-import type { Sweeper } from '../sweep/sweeper';
-import { eventSize, EventValues } from './event-values';
+import { scanChanges, scanRecords, type ScannedChange, type ScanSource } from './change-scan';
 import { hashHistory } from './history-hash';
 import type { ReadView, ViewSource } from './read-view';
-
-/** A revision whose events a sweep has yet to write. */
-export interface SweepObstacle {
-  readonly kind: 'sweep';
-  readonly touches: (range: KeyRange) => boolean;
-  readonly finish: () => Promise<void>;
-}
 
 /** A part of the history. */
 export interface EventSlice {
@@ -36,7 +16,7 @@ export interface EventSlice {
   readonly throughRevision: Revision;
   readonly changes: readonly RevisionEvents[];
   /** Why the slice is empty, if its first revision cannot be read as a whole. */
-  readonly obstacle?: { readonly kind: 'large' } | SweepObstacle;
+  readonly obstacle?: { readonly kind: 'large' };
 }
 
 /** How much to read at once. */
@@ -44,8 +24,15 @@ export interface EventLimits {
   readonly bytesMax?: number;
   /** Counts the events that are not needed too. */
   readonly eventsMax?: number;
-  /** By default all. An idle watch thus passes a mass expiry without reading its values. */
+  /** By default all. */
   readonly needs?: PartRequest['needs'];
+}
+
+/** An event whose previous pair may still have to be read. */
+interface Needed {
+  readonly event: Omit<WatchEvent, 'previous'> & { previous: KeyValue | undefined };
+  readonly replaced: RecordName | undefined;
+  readonly bytes: number;
 }
 
 const NEEDS_ALL = { needs: () => 'previous' as const };
@@ -53,66 +40,58 @@ const LARGE = { kind: 'large' } as const;
 
 /** Reads events with their previous values, concurrently with writes. */
 export class EventReader {
-  readonly #engine: KvEngine;
+  readonly #source: ScanSource;
   readonly #views: ViewSource;
-  readonly #sweeper: Sweeper;
 
-  constructor(engine: KvEngine, views: ViewSource, sweeper: Sweeper) {
-    this.#engine = engine;
+  constructor(source: ScanSource, views: ViewSource) {
+    this.#source = source;
     this.#views = views;
-    this.#sweeper = sweeper;
   }
 
   /**
    * Events from `fromRevision` on, whole revisions, until about `bytesMax` or `eventsMax`.
    * `STORE_COMPACTED` if `fromRevision` is below the compact revision.
    */
-  async read(fromRevision: Revision, limits: EventLimits = {}): Promise<EventSlice> {
-    const view = this.#views.acquire();
-    try {
+  read(fromRevision: Revision, limits: EventLimits = {}): Promise<EventSlice> {
+    return this.#views.use(async (view) => {
       if (fromRevision < view.compactRevision) throw compactedError(fromRevision, view);
       const wanted = { ...view.tuning.eventSlice, ...NEEDS_ALL, ...limits };
-      const slice = await this.#read(view, fromRevision, wanted);
-      const [first] = slice.changes;
+      const { through, needed } = await this.#collect(view, fromRevision, wanted);
+      if (through === undefined) {
+        return { throughRevision: (fromRevision - 1) as Revision, changes: [], obstacle: LARGE };
+      }
+      const changes = byRevision(await this.#complete(needed));
+      const [first] = changes;
       const isAtCompact = first?.revision === view.compactRevision;
       if (isAtCompact && first.events.some(({ kind }) => kind === 'delete')) {
         mark('watch at compactRevision with tombstone');
       }
-      return slice;
-    } finally {
-      view.release();
-    }
+      return { throughRevision: through as Revision, changes };
+    });
   }
 
   /** The next events of a large revision that watchers need. Fails like {@link read}. */
-  async readPart({ revision, fromSub, needs }: PartRequest): Promise<RevisionPart> {
-    const view = this.#views.acquire();
-    try {
+  readPart({ revision, fromSub, needs }: PartRequest): Promise<RevisionPart> {
+    return this.#views.use(async (view) => {
       if (revision < view.compactRevision) throw compactedError(revision, view);
-      const bounds = {
-        start: revisionLogKey(revision, fromSub),
-        end: revisionLogKey(revision + 1, 0),
-      };
-      const values = new EventValues(this.#engine, view);
-      const { eventSlice, batchLimits } = view.tuning;
       mark('events read in parts');
-      const recordsMax = Math.min(eventSlice.eventsMax, batchLimits.keysMax);
-      const events: WatchEvent[] = [];
+      const { eventSlice, batchLimits } = view.tuning;
+      const endSub = fromSub + Math.min(eventSlice.eventsMax, batchLimits.keysMax);
+      const span = { main: revision, sub: fromSub, through: revision };
+      const needed: Needed[] = [];
       let bytes = 0;
-      for await (const group of this.#groups(view, bounds, values)) {
-        for (const event of await values.neededEvents(group, needs)) {
-          if (event === undefined) continue;
-          events.push(event);
-          bytes += eventSize(event);
+      for await (const chunk of scanChanges(this.#source, span)) {
+        for (const scanned of chunk) {
+          const each = this.#neededOf(scanned, needs);
+          if (each !== undefined) needed.push(each);
+          bytes += each?.bytes ?? 0;
+          const nextSub = scanned.change.sub + 1;
+          if (scanned.change.isLast || (bytes < eventSlice.bytesMax && nextSub < endSub)) continue;
+          return { events: await this.#complete(needed), nextSub };
         }
-        const nextSub = (group.at(-1)?.sub ?? 0) + 1;
-        const isFull = bytes >= eventSlice.bytesMax || nextSub - fromSub >= recordsMax;
-        if (isFull || isSlow(view)) return { events, nextSub };
       }
-      return { events, nextSub: undefined };
-    } finally {
-      view.release();
-    }
+      return { events: await this.#complete(needed), nextSub: undefined };
+    });
   }
 
   /** See {@link HistoryHash}; 0 for the latest revision. It reads every key version. */
@@ -122,82 +101,85 @@ export class EventReader {
       if (failure !== undefined) throw failure;
       const { revision: currentRevision, compactRevision } = view;
       const revision = wanted === 0 ? currentRevision : wanted;
-      const swept = this.#sweeper.sweptView(view, signal);
-      const hash = await hashHistory({ engine: this.#engine, view, swept, revision });
+      const hash = await hashHistory({ source: this.#source, view, revision, signal });
       return { revision, hash, currentRevision, compactRevision };
     });
   }
 
-  async #read(
-    view: ReadView,
+  /** The needed events of whole revisions. `through` is undefined if the first is too large. */
+  async #collect(
+    { revision, baseRevision, tuning }: ReadView,
     from: Revision,
     { bytesMax, eventsMax, needs }: Required<EventLimits>,
-  ): Promise<EventSlice> {
-    const changes: { readonly revision: Revision; readonly events: WatchEvent[] }[] = [];
-    const before = (revision: number): EventSlice => ({
-      throughRevision: (Math.max(revision, from) - 1) as Revision,
-      changes: changes.filter((change) => change.revision < revision),
-    });
-    const sweep = view.sweeps.sweeps.find(({ main }) => main >= from);
-    if (sweep?.main === from) {
-      mark('events wait for a sweep');
-      const touches = (range: KeyRange): boolean => sweepTouches(sweep, range);
-      const finish = (): Promise<void> => this.#sweeper.reach(from);
-      return { ...before(from), obstacle: { kind: 'sweep', touches, finish } };
-    }
-    const end = sweep?.main ?? view.revision + 1;
-    const bounds = revisionBounds(NAMESPACE.revisionLog, from, end);
-    const values = new EventValues(this.#engine, view);
-    // A revision beyond these limits is read in parts.
-    const whole = view.tuning.batchLimits;
+  ): Promise<{ readonly through: number | undefined; readonly needed: readonly Needed[] }> {
+    const { batchLimits, eventScanBytes } = tuning;
+    const main = Math.max(from, baseRevision + 1);
+    const needed: Needed[] = [];
+    /** What the complete revisions have. */
+    let whole = { through: main - 1, events: 0, bytes: 0 };
     let count = 0;
     let bytes = 0;
-    let revisionBytes = 0;
-    let nextSub = -1;
-    let changeCount = 0;
-    for await (const group of this.#groups(view, bounds, values)) {
-      const events = await values.neededEvents(group, needs);
-      for (const [at, { main, sub, head }] of group.entries()) {
-        if (head !== undefined) {
-          changes.push({ revision: main, events: [] });
-          [revisionBytes, nextSub, changeCount] = [0, 0, head.changeCount];
-        }
-        assert(sub === nextSub++, 'the changes of a revision are complete', { main, sub });
+    let scannedBytes = 0;
+    const before = (): { through: number | undefined; needed: Needed[] } => ({
+      through: whole.through < from ? undefined : whole.through,
+      needed: needed.slice(0, whole.events),
+    });
+    for await (const chunk of scanRecords(this.#source, { main, sub: 0, through: revision })) {
+      if ('kind' in chunk) return before();
+      for (const scanned of chunk) {
+        const each = this.#neededOf(scanned, needs);
+        if (each !== undefined) needed.push(each);
         count += 1;
-        const event = events[at];
-        if (event !== undefined) {
-          changes.at(-1)?.events.push(event);
-          bytes += eventSize(event);
-          revisionBytes += eventSize(event);
+        bytes += each?.bytes ?? 0;
+        scannedBytes += scanned.record?.value.length ?? 0;
+        const { sub, isLast } = scanned.change;
+        if (sub >= batchLimits.keysMax || bytes - whole.bytes > batchLimits.bytesMax) {
+          return before();
         }
-        const isLarge = changeCount > whole.keysMax || revisionBytes > whole.bytesMax;
-        if (isLarge) return main > from ? before(main) : { ...before(main), obstacle: LARGE };
-        if (main > from && isSlow(view)) return before(main);
-        const isFull = bytes >= bytesMax || count >= eventsMax;
-        if (isFull && nextSub === changeCount) return before(main + 1);
+        if (!isLast) continue;
+        whole = { through: scanned.change.main, events: needed.length, bytes };
+        const isFull = bytes >= bytesMax || count >= eventsMax || scannedBytes >= eventScanBytes;
+        if (isFull) return before();
       }
     }
-    return before(end);
+    return { through: Math.max(revision, from - 1), needed };
   }
 
-  async *#groups(
-    { snapshot, tuning: { eventChunk } }: ReadView,
-    bounds: Bounds,
-    values: EventValues,
-  ): AsyncGenerator<readonly RevisionLogRecord[]> {
-    const { location } = this.#engine;
-    const iterator = this.#engine.iterate(bounds, { snapshot });
-    for await (const chunk of chunksOf(iterator, eventChunk.records, eventChunk.first)) {
-      for (let at = 0; at < chunk.length;) {
-        const group = chunk.slice(at, at + values.groupSize);
-        at += group.length;
-        yield group.map(({ key, value }) => decodeRevisionLog(location, key, value));
-      }
+  #neededOf({ change, previous }: ScannedChange, needs: PartRequest['needs']): Needed | undefined {
+    const { kind, main, sub } = change;
+    const keyValue = kind === 'put' ? change.keyValue : tombstone(change.key, main);
+    const need = needs(kind, keyValue.key);
+    if (need === 'nothing') return undefined;
+    const bytes = keyValue.key.length + keyValue.value.length;
+    if (previous !== undefined) {
+      // The key is a view on the previous record, and keeps it in memory even if it is not wanted.
+      const event = { kind, keyValue, previous: need === 'previous' ? previous : undefined };
+      return { event, replaced: undefined, bytes: bytes + previous.value.length };
     }
+    const hasPrevious = need === 'previous' && keyValue.version !== 1;
+    const replaced = hasPrevious ? this.#source.index.history.endedBy(main, sub) : undefined;
+    const event = { kind, keyValue, previous: undefined };
+    return { event, replaced, bytes: bytes + (replaced?.bytes ?? 0) };
+  }
+
+  /** Versions that ended at or above the compact revision are kept (S31). */
+  async #complete(needed: readonly Needed[]): Promise<WatchEvent[]> {
+    const lacking = needed.filter(({ replaced }) => replaced !== undefined);
+    const pairs = await this.#source.records.read(
+      lacking.map(({ replaced }) => replaced as RecordName),
+    );
+    lacking.forEach(({ event }, at) => (event.previous = pairs[at]));
+    return needed.map(({ event }) => event);
   }
 }
 
-/** After a flush, each lookup takes a trip through the event loop. The next read has a new view. */
-function isSlow({ snapshot }: ReadView): boolean {
-  return snapshot.isIteratorBacked;
+function byRevision(events: readonly WatchEvent[]): RevisionEvents[] {
+  const changes: { readonly revision: Revision; readonly events: WatchEvent[] }[] = [];
+  for (const event of events) {
+    const revision = event.keyValue.modRevision;
+    const last = changes.at(-1);
+    if (last?.revision === revision) last.events.push(event);
+    else changes.push({ revision, events: [event] });
+  }
+  return changes;
 }

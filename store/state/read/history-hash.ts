@@ -1,13 +1,11 @@
 /**
  * Hashes the key versions that reads can see, for `HashKV`. It depends on nothing else: not on how
- * far sweeps and compaction have come, nor on whether the records were applied, received or
- * restored. The CRC of the revision log would not do, since a restore starts it again.
+ * far compaction has come, nor on whether the records were applied, received or restored.
  */
 import { emptyHash128, hash128 } from '../../../base/encoding/hash128';
-import type { EngineEntry, KvEngine } from '../../engine';
 import type { KeyValue, Revision } from '../../kv';
-import { decodeCurrent, decodeHistory, NAMESPACE, namespaceBounds } from '../../mvcc';
-import type { SweptView } from '../sweep/swept-view';
+import { cutOf } from '../../mvcc';
+import { scanRecords, scanVisible, type ScannedChange, type ScanSource } from './change-scan';
 import type { ReadView } from './read-view';
 
 /** Not 0: responses omit that value, and clients take it for a missing hash. */
@@ -15,44 +13,35 @@ const EMPTY_HASH = 1;
 
 /** What to hash. */
 export interface HashedHistory {
-  readonly engine: KvEngine;
+  readonly source: ScanSource;
   readonly view: ReadView;
-  readonly swept: SweptView;
+  readonly signal: AbortSignal | undefined;
   /** The last revision that counts. */
   readonly revision: Revision;
 }
 
 /** The 32-bit sum over the versions from the view's compact revision to `revision`. */
 export async function hashHistory(history: HashedHistory): Promise<number> {
-  const { engine, view, revision } = history;
+  const { source, view, revision, signal } = history;
+  const { compactRevision, baseRevision } = view;
   let sum = EMPTY_HASH;
-  const add = (version: KeyValue, endRevision: number): void => {
-    if (version.modRevision > revision) return;
-    sum = (sum + hashVersion(version, endRevision > revision ? 0 : endRevision)) >>> 0;
+  const add = (chunk: readonly ScannedChange[]): void => {
+    view.checkOpen();
+    signal?.throwIfAborted();
+    for (const { change } of chunk) {
+      if (change.kind !== 'put') continue;
+      const end = source.index.find(change.keyValue.key, change.main)?.endMain ?? Infinity;
+      // One that ended at the compact revision is kept as a previous value, but etcd's file lacks it.
+      if (end <= Math.min(compactRevision, view.revision)) continue;
+      sum = (sum + hashVersion(change.keyValue, end > revision ? 0 : end)) >>> 0;
+    }
   };
-  await scan(history, NAMESPACE.current, ({ key, value }) => {
-    add(decodeCurrent(engine.location, key, value).keyValue, 0);
-  });
-  await scan(history, NAMESPACE.history, ({ key, value }) => {
-    const { keyValue, supersededMain } = decodeHistory(engine.location, key, value);
-    // One that ended at the compact revision is kept as a previous value, but etcd's file lacks it.
-    if (supersededMain > view.compactRevision) add(keyValue, supersededMain);
-  });
-  return sum;
-}
-
-/** Passes each record of a namespace to `take`. The event loop has a turn between two chunks. */
-async function scan(
-  { engine, view, swept }: HashedHistory,
-  namespace: number,
-  take: (entry: EngineEntry) => void,
-): Promise<void> {
-  const iterator = engine.iterate(namespaceBounds(namespace), { snapshot: view.snapshot });
-  try {
-    for await (const chunk of swept.records(namespace, iterator)) chunk.forEach(take);
-  } finally {
-    await iterator.close();
+  const cut = cutOf({ compactDone: compactRevision, baseRevision });
+  for await (const chunk of scanVisible(source, cut)) add(chunk);
+  for await (const chunk of scanRecords(source, { main: cut + 1, sub: 0, through: revision })) {
+    if (!('kind' in chunk)) add(chunk);
   }
+  return sum;
 }
 
 const lanes = emptyHash128();

@@ -2,35 +2,18 @@
  * Gets, lists and counts at the latest or an older revision. Each reads one consistent view,
  * concurrently with writes.
  */
-import { keyAfter } from '../../../base/encoding/bytes';
-import { allowsSync, type KvEngine } from '../../engine';
-import type {
-  CountResult,
-  GetResult,
-  KeyRange,
-  KeyValue,
-  ListResult,
-  Revision,
-  Selection,
-} from '../../kv';
+import { runSteps } from '../../../base/async/steps';
+import type { KvEngine } from '../../engine';
+import type { CountResult, GetResult, KeyRange, KeyValue, ListResult } from '../../kv';
+import type { Revision, Selection } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
-import {
-  checkReadRevision,
-  decodeHistory,
-  historyBounds,
-  META_KEYS,
-  pairPicker,
-  type WantedPairs,
-} from '../../mvcc';
-import type { StoreTuning } from '../../tuning';
-import { fetchCurrent, readCurrent } from './current-column';
-import type { Walk } from './current-stream';
-import type { KeyCounter } from './key-counter';
-import type { ChangeIndex } from './past/change-index';
-import { versionsFrom } from './past/past-range';
-import { canReverse, walkRange } from './range-walk';
-import type { ReadView, ViewSource } from './read-view';
 import type { Traced } from '../../load/request-trace';
+import { checkReadRevision, META_KEYS, pairPicker, picksByValue } from '../../mvcc';
+import type { IndexReader, WantedPairs } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
+import { walkRange, type Take, type WalkSource } from './range-walk';
+import type { ReadView, ViewSource } from './read-view';
+import type { RecordReader } from './record-reader';
 
 export interface RangeRead extends WantedPairs, Traced {
   /**
@@ -45,8 +28,8 @@ export interface RangeRead extends WantedPairs, Traced {
 export interface RangeReaderOptions {
   readonly engine: KvEngine;
   readonly views: ViewSource;
-  readonly counter: KeyCounter;
-  readonly changes: ChangeIndex;
+  readonly index: IndexReader;
+  readonly records: RecordReader;
   readonly tuning: StoreTuning;
 }
 
@@ -58,16 +41,14 @@ export class RangeReader {
   readonly turnBytes: number;
   readonly #engine: KvEngine;
   readonly #views: ViewSource;
-  readonly #counter: KeyCounter;
-  readonly #changes: ChangeIndex;
+  readonly #source: WalkSource;
   #lastLargeRead: Promise<unknown> = Promise.resolve();
 
-  constructor({ engine, views, counter, changes, tuning }: RangeReaderOptions) {
+  constructor({ engine, views, index, records, tuning }: RangeReaderOptions) {
     this.turnBytes = tuning.turnBytes;
     this.#engine = engine;
     this.#views = views;
-    this.#counter = counter;
-    this.#changes = changes;
+    this.#source = { index, records, tuning, pause: () => this.pause() };
   }
 
   /** Runs reads with very large results one at a time, which bounds their memory. */
@@ -82,129 +63,73 @@ export class RangeReader {
     await this.#views.use(() => this.#engine.getMany([META_KEYS.schema]));
   }
 
-  /** One key. */
-  async get(key: Uint8Array, revision = LATEST): Promise<GetResult> {
+  /** One key. With `keysOnly`, the value may be left out. */
+  async get(key: Uint8Array, revision = LATEST, keysOnly = false): Promise<GetResult> {
+    const { index, records } = this.#source;
     const view = this.#views.acquire();
     try {
-      check(revision, view);
-      const sweeps = view.sweeps.asOf(revision);
-      const record = allowsSync(this.#engine, view.snapshot)
-        ? readCurrent(this.#engine, sweeps, key, view.snapshot)
-        : await fetchCurrent(this.#engine, sweeps, key, view.snapshot);
-      const current = record?.keyValue;
-      const isLatest = revision === 0 || revision === view.revision;
-      if (isLatest || (current !== undefined && current.modRevision <= revision)) {
-        return { revision: view.revision, keyValue: current };
-      }
-      return { revision: view.revision, keyValue: await this.#past(key, revision, view) };
+      const version = index.find(key, revisionIn(view, revision));
+      const known = keysOnly ? version?.pair : undefined;
+      const read = known ?? (version && runSteps(records.one(version)));
+      return { revision: view.revision, keyValue: read instanceof Promise ? await read : read };
     } finally {
       view.release();
     }
   }
 
   /** Pairs of a range. */
-  async list(range: KeyRange, read: RangeRead = {}): Promise<ListResult> {
-    const { revision = LATEST, limit = 0, withCount = false } = read;
-    const view = this.#views.acquire();
-    try {
-      check(revision, view);
-      const plan = withCount ? this.#counter.plan(range, revision) : undefined;
-      const walk = this.#walkOf(view, range, revision);
+  list(range: KeyRange, read: RangeRead = {}): Promise<ListResult> {
+    return this.#views.use(async (view) => {
+      const { limit = 0, keysOnly = false, bytesMax = STORE_LIMITS.listBytesMax } = read;
+      const revision = revisionIn(view, read.revision ?? LATEST);
       // A walk from the end needs no sorting, and so can stop at the limit.
-      const reverse = isReversal(read.selection) && canReverse(walk);
-      const wanted: WantedPairs = reverse
-        ? {
-            limit,
-            keysOnly: read.keysOnly === true,
-            bytesMax: read.bytesMax ?? STORE_LIMITS.listBytesMax,
-          }
-        : read;
-      const { selection } = wanted;
-      // Fetch no more than the limit needs, where that is known.
-      const chunkSize = limit > 0 && selection === undefined ? limit + 1 : undefined;
-      const takesAll = selection === undefined && read.keysOnly !== true;
-      const expectedBytes = takesAll ? read.bytesMax : undefined;
-      const picker = pairPicker({ bytesMax: STORE_LIMITS.listBytesMax, ...wanted });
+      const reverse = isReversal(read.selection);
+      const wanted: WantedPairs = reverse ? { limit, keysOnly, bytesMax } : { ...read, bytesMax };
+      const picker = pairPicker(wanted);
+      const takesFirst = wanted.selection === undefined;
+      const walk = {
+        range,
+        revision,
+        reverse,
+        keysOnly: !picksByValue(wanted),
+        expectedPairs: takesFirst && limit > 0 ? limit + 1 : undefined,
+        expectedBytes: takesFirst && !keysOnly ? bytesMax : undefined,
+      };
       let count = 0;
-      const isWhole = await walkRange(
-        { ...walk, chunkSize, expectedBytes, reverse },
-        (keyValue) => {
-          count += 1;
-          return picker.take(keyValue);
-        },
-      );
+      const isWhole = await walkRange(this.#source, walk, (keyValue) => {
+        count += 1;
+        return picker.take(keyValue);
+      });
       if (read.trace !== undefined) read.trace.keysScanned += count;
-      if (plan !== undefined && !isWhole) count = await this.#counter.count(walk, plan);
-      const counted = plan === undefined ? undefined : count;
-      return { revision: view.revision, ...picker.finish(), count: counted };
-    } finally {
-      view.release();
-    }
+      if (read.withCount === true && !isWhole) count = this.#source.index.count(range, revision);
+      const picked = picker.finish();
+      const lacksValues = walk.keysOnly && !keysOnly;
+      const keyValues = lacksValues
+        ? await this.#withValues(picked.keyValues, revision)
+        : picked.keyValues;
+      const counted = read.withCount === true ? count : undefined;
+      return { revision: view.revision, ...picked, keyValues, count: counted };
+    });
   }
 
   /** Passes each pair of a range to `take`, and holds none. False if `take` stopped the walk. */
-  async walk(
-    range: KeyRange,
-    revision: Revision,
-    take: (keyValue: KeyValue) => boolean,
-  ): Promise<boolean> {
-    const view = this.#views.acquire();
-    try {
-      check(revision, view);
-      return await walkRange(this.#walkOf(view, range, revision), take);
-    } finally {
-      view.release();
-    }
+  walk(range: KeyRange, revision: Revision, take: Take, keysOnly = false): Promise<boolean> {
+    return this.#views.use((view) =>
+      walkRange(this.#source, { range, revision: revisionIn(view, revision), keysOnly }, take),
+    );
   }
 
   /** The number of keys of a range. */
-  async count(range: KeyRange, revision = LATEST): Promise<CountResult> {
-    const view = this.#views.acquire();
-    try {
-      check(revision, view);
-      const plan = this.#counter.plan(range, revision);
-      const count = await this.#counter.count(this.#walkOf(view, range, revision), plan);
-      return { revision: view.revision, count };
-    } finally {
-      view.release();
-    }
+  count(range: KeyRange, revision = LATEST): Promise<CountResult> {
+    return this.#views.use((view) => {
+      const count = this.#source.index.count(range, revisionIn(view, revision));
+      return Promise.resolve({ revision: view.revision, count });
+    });
   }
 
-  #walkOf(view: ReadView, range: KeyRange, revision: Revision): Walk {
-    return {
-      engine: this.#engine,
-      view,
-      range,
-      revision,
-      known: this.#counter.knownKeys(range),
-      keySet: this.#counter.keySet,
-      changes: this.#changes,
-      newerView: () => this.#fastView(revision),
-    };
-  }
-
-  #fastView(revision: Revision): ReadView | undefined {
-    const view = this.#views.acquire();
-    const isReadable = checkReadRevision(revision, view) === undefined;
-    if (isReadable && !view.snapshot.isIteratorBacked) return view;
-    view.release();
-    return undefined;
-  }
-
-  /** The key's newest version of at most `revision`, if it was still there at `revision`. */
-  async #past(key: Uint8Array, revision: Revision, view: ReadView): Promise<KeyValue | undefined> {
-    const start = versionsFrom(key, revision);
-    const { end } = historyBounds({ start: key, end: keyAfter(key) });
-    const { snapshot } = view;
-    const iterator = this.#engine.iterate({ start, end }, { snapshot });
-    try {
-      const [entry] = await iterator.next(1);
-      if (entry === undefined) return undefined;
-      const record = decodeHistory(this.#engine.location, entry.key, entry.value);
-      return record.supersededMain > revision ? record.keyValue : undefined;
-    } finally {
-      await iterator.close();
-    }
+  #withValues(pairs: readonly KeyValue[], revision: Revision): Promise<readonly KeyValue[]> {
+    const { index, records } = this.#source;
+    return records.read(pairs.flatMap(({ key }) => index.find(key, revision) ?? []));
   }
 }
 
@@ -217,7 +142,9 @@ function ignore(): undefined {
   return undefined;
 }
 
-function check(revision: Revision, view: ReadView): void {
+/** The revision to read at. Throws if the view lacks it. */
+function revisionIn(view: ReadView, revision: Revision): Revision {
   const failure = checkReadRevision(revision, view);
   if (failure !== undefined) throw failure;
+  return revision === LATEST ? view.revision : revision;
 }

@@ -68,7 +68,7 @@ export async function verdictAt(
     ranges,
     revision,
     compactRevision: state.compactRevision(),
-    get: (key, at) => waitFor(() => budget.get(key, at)),
+    get: (key, at, keysOnly) => waitFor(() => budget.get(key, at, keysOnly)),
     hasLease: () => true,
   };
   return runSteps(evaluateTxn(txn, source, resultBytesMax));

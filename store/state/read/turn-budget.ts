@@ -27,8 +27,8 @@ export class TurnBudget {
   }
 
   /** Looks up a key, at the latest revision by default, and pauses if that is due. */
-  async get(key: Uint8Array, revision?: Revision): Promise<KeyValue | undefined> {
-    const { keyValue } = await this.#ranges.get(key, revision);
+  async get(key: Uint8Array, revision?: Revision, keysOnly = false): Promise<KeyValue | undefined> {
+    const { keyValue } = await this.#ranges.get(key, revision, keysOnly);
     if (this.isDueAfter(keyValue)) await this.pause();
     return keyValue;
   }

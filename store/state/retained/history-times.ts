@@ -1,7 +1,8 @@
 /** Keeps a state's timeline current: when revisions were applied, and the bytes they added. */
 import type { Clock } from '../../../base/ports/clock';
-import { bytesBetween, notAfter, shifted, startingAfter, thinned } from '../../timeline';
-import { withBytes, withPeriod, type Period, type Timeline } from '../../timeline';
+import type { KeyIndex } from '../../mvcc';
+import { notAfter, shifted, startingAfter, thinned } from '../../timeline';
+import { withPeriod, type Period, type Timeline } from '../../timeline';
 import { wholeMs } from './open-retained';
 
 /** The revisions that bound a state's history. */
@@ -17,14 +18,14 @@ const STEP_MS_MIN = 2_000;
 /** The timeline of one state, and how much of it is stored. */
 export class HistoryTimes {
   readonly #clock: Clock | undefined;
+  readonly #history: KeyIndex['history'];
   #timeline: Timeline;
-  /** What the revisions after the last period have added. */
-  #newBytes = 0;
   #clockOffsetMs: number;
   #savedRevision: number;
   #savedMs = -Infinity;
 
-  constructor(clock: Clock | undefined, stored: Timeline) {
+  constructor(clock: Clock | undefined, stored: Timeline, { history }: KeyIndex) {
+    this.#history = history;
     this.#clock = clock;
     this.#timeline = stored;
     this.#savedRevision = this.#last.revision;
@@ -49,25 +50,15 @@ export class HistoryTimes {
     return Math.abs(this.nowMs - this.#savedMs);
   }
 
-  /** The uncompressed size of the history that the revisions after this one have added. */
-  bytesAfter(revision: number): number {
-    return bytesBetween(this.#timeline, revision, Infinity) + this.#newBytes;
-  }
-
-  /** Counts history for a revision, which may be long past. */
-  add(revision: number, bytes: number): void {
-    if (revision > this.#last.revision) this.#newBytes += bytes;
-    else this.#timeline = withBytes(this.#timeline, revision, bytes);
-  }
-
   /** Ends the last period at the current revision, and forgets those that are removed. */
   endPeriod({ retainedRevision, compactRevision, revision }: HistoryBounds): Timeline {
     const timeMs = this.nowMs;
     let timeline = notAfter(this.#afterClockStep(), timeMs);
     if (revision > this.#last.revision) {
-      timeline = withPeriod(timeline, { revision, timeMs, bytes: this.#newBytes });
+      const history = this.#history;
+      const bytes = history.bytesFrom(this.#last.revision + 1) - history.bytesFrom(revision + 1);
+      timeline = withPeriod(timeline, { revision, timeMs, bytes });
       timeline = thinned(timeline, timeMs, compactRevision);
-      this.#newBytes = 0;
     }
     return (this.#timeline = startingAfter(timeline, retainedRevision));
   }

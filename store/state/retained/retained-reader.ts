@@ -7,13 +7,12 @@ import type { RetainedListRequest } from '../../retained';
 import type { PartRequest } from '../../watch';
 import { EventReader } from '../read/event-reader';
 import { RangeReader, type RangeReaderOptions } from '../read/range-reader';
+import { eventsRevisionOf, useView } from '../read/read-view';
 import type { ReadView, ViewSource, VisibleState } from '../read/read-view';
-import type { Sweeper } from '../sweep/sweeper';
-import { eventsRevisionOf, type Retainer } from './retainer';
+import type { Retainer } from './retainer';
 
 /** The parts of a state that it reads. */
 export interface RetainedReaderOptions extends RangeReaderOptions {
-  readonly sweeper: Sweeper;
   readonly retainer: Pick<Retainer, 'readableSince' | 'wholeRevision'>;
 }
 
@@ -28,7 +27,7 @@ export class RetainedReader {
   readonly #retainer: RetainedReaderOptions['retainer'];
 
   constructor(options: RetainedReaderOptions) {
-    const { engine, views, sweeper } = options;
+    const { views } = options;
     const atRetained = compactedAt(views, (view) => view.retainedRevision);
     this.#views = views;
     this.#retainer = options.retainer;
@@ -37,7 +36,7 @@ export class RetainedReader {
       views,
       (view) => Math.max(eventsRevisionOf(view), this.#retainer.wholeRevision) as Revision,
     );
-    this.#events = new EventReader(engine, atWhole, sweeper);
+    this.#events = new EventReader(options, atWhole);
   }
 
   async list({ range, revision, limit }: RetainedListRequest, user?: string): Promise<ListResult> {
@@ -54,11 +53,6 @@ export class RetainedReader {
       !(noPuts && kind === 'put') && isInRange(key, range) ? 'previous' : 'nothing';
     const eventsMax = view.tuning.retainedPageChanges;
     const slice = await this.#events.read(revision, { needs, eventsMax });
-    if (slice.obstacle?.kind === 'sweep') {
-      if (!slice.obstacle.touches(range)) return endingAt(revision, []);
-      await slice.obstacle.finish();
-      return { events: [], next: { revision, sub } };
-    }
     if (slice.obstacle === undefined && sub === 0) {
       const events = slice.changes.flatMap((change) => change.events);
       return endingAt(slice.throughRevision, events);
@@ -90,9 +84,9 @@ function endingAt(revision: number, events: readonly WatchEvent[]): RetainedEven
 
 /** Views with another revision in place of the compact revision. */
 function compactedAt(views: ViewSource, revisionOf: (view: ReadView) => Revision): ViewSource {
-  const lowered = (view: ReadView): ReadView => ({ ...view, compactRevision: revisionOf(view) });
-  return {
-    acquire: () => lowered(views.acquire()),
-    use: (read) => views.use((view) => read(lowered(view))),
+  const acquire = (): ReadView => {
+    const view = views.acquire('retained');
+    return { ...view, compactRevision: revisionOf(view) };
   };
+  return { acquire, use: (read) => useView(acquire(), read) };
 }

@@ -11,23 +11,17 @@ import { EMPTY_AUTH_TABLE, type AuthTable } from '../../auth';
 import type { EngineWriteOptions, KvEngine } from '../../engine';
 import type { KeyRange, Revision } from '../../kv';
 import { putGrants, putRetained, putUntimed, RecordWriter } from '../../mvcc';
-import type {
-  AppliedRecord,
-  GrantsRecord,
-  RecordSink,
-  SweepQueue,
-  UntimedRecord,
-} from '../../mvcc';
+import type { AppliedRecord, GrantsRecord, KeyIndex, RecordSink, UntimedRecord } from '../../mvcc';
 import type { Reach } from '../../retained';
 import { appliedBy, type Timeline } from '../../timeline';
 import type { StoreTuning } from '../../tuning';
 import type { StagedBatch } from '../apply/stage-batch';
 import type { ChoreQueue } from '../chore-queue';
 import type { Flusher } from '../flusher';
-import type { ReadViews } from '../read/read-view';
+import { eventsRevisionOf } from '../read/read-view';
 import { readableSince, withStep } from './grant-revisions';
 import { HistoryTimes, type HistoryBounds } from './history-times';
-import { sweepMarkOf, type OpenedRetained } from './open-retained';
+import type { OpenedRetained } from './open-retained';
 import { RetainedSize } from './retained-size';
 import { withSample } from './untimed';
 import { WantedPasses } from './wanted-passes';
@@ -36,13 +30,15 @@ import { WantedPasses } from './wanted-passes';
 export interface RetainerOptions {
   readonly engine: KvEngine;
   readonly serial: ChoreQueue;
-  readonly views: ReadViews;
+  readonly index: KeyIndex;
   readonly flusher: Flusher;
   readonly tuning: StoreTuning;
   readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
   /** Without it, the timeline is not stored. */
   readonly clock: Clock | undefined;
+  /** Removes the stored index, which names deleted keys. */
+  readonly dropIndex: () => Promise<void>;
   /** If false, compacted history counts as released, and only the times are kept. */
   readonly isOn: boolean;
 }
@@ -56,7 +52,6 @@ export class Retainer {
   readonly #options: RetainerOptions;
   readonly #times: HistoryTimes;
   #releasedRevision: number;
-  #sweepMark: Uint8Array;
   #grants: GrantsRecord;
   /** The table that `#grants` describes. */
   #auth: AuthTable;
@@ -70,13 +65,16 @@ export class Retainer {
     this.#options = options;
     this.#releasedRevision = stored.releasedRevision;
     this.wholeRevision = stored.wholeRevision as Revision;
-    this.#sweepMark = stored.sweepMark;
     this.#grants = stored.grants;
     this.#auth = stored.auth;
     this.#hasUnsavedGrants = stored.auth.revision > EMPTY_AUTH_TABLE.revision;
     this.#untimed = stored.untimed;
-    this.#times = new HistoryTimes(options.clock, stored.timeline);
-    this.size = new RetainedSize({ ...options, times: this.#times, bounds: () => this.#bounds });
+    this.#times = new HistoryTimes(options.clock, stored.timeline, options.index);
+    this.size = new RetainedSize({
+      index: options.index,
+      removableBelow: () => this.removableBelow,
+      compactRevision: () => options.applied().compactRevision,
+    });
   }
 
   /** The oldest revision at which the keys can be read. */
@@ -88,10 +86,8 @@ export class Retainer {
 
   /** The changes below this revision may be removed, with the versions that they superseded. */
   get removableBelow(): Revision {
-    return eventsRevisionOf({
-      ...this.#options.applied(),
-      retainedRevision: this.retainedRevision,
-    });
+    const { compactRevision } = this.#options.applied();
+    return eventsRevisionOf({ compactRevision, retainedRevision: this.retainedRevision });
   }
 
   /** The oldest revision at which a user who is not root may read compacted keys of a range. */
@@ -100,23 +96,15 @@ export class Retainer {
   }
 
   /** Adds to a batch of entries the records that must change with it. */
-  addTo({ records, staged, outcome, position }: StagedBatch): void {
-    if (this.#isFirstBatch || outcome.sweeps.length > 0) {
-      this.putSweepMark(records, position.sweeps);
+  addTo({ records, staged }: StagedBatch): void {
+    if (this.#isFirstBatch && this.#isStored) {
+      this.#put(records, Math.max(this.#releasedRevision, this.retainedRevision));
     }
     this.#isFirstBatch = false;
     if (staged.authSteps.length === 0) return;
     this.#grants = staged.authSteps.reduce(withStep, this.#grants);
     this.#auth = staged.auth;
     if (this.#isStored) putGrants(new RecordWriter(), records, this.#grants);
-  }
-
-  /** Adds to a batch that changes the sweeps the proof that this build has written it. */
-  putSweepMark(sink: RecordSink, sweeps: SweepQueue): void {
-    if (!this.#isStored) return;
-    this.#sweepMark = sweepMarkOf(sweeps);
-    const releasedRevision = Math.max(this.#releasedRevision, this.retainedRevision);
-    this.#put(sink, releasedRevision);
   }
 
   /** The timeline, after ending its last period at the current revision. */
@@ -160,6 +148,7 @@ export class Retainer {
     const { compactRevision: revision } = this.#options.applied();
     if (this.#options.isOn) await this.#saveInTurn(revision, { sync: true });
     this.passes.erase(revision);
+    await this.#options.dropIndex();
   }
 
   /** Stores the newest times before a stop. The caller holds the state's queue. */
@@ -176,13 +165,11 @@ export class Retainer {
   }
 
   async #saveInTurn(revision: number, options?: EngineWriteOptions): Promise<void> {
-    const { serial, flusher, views, isClosed } = this.#options;
+    const { serial, flusher, isClosed } = this.#options;
     await flusher.room();
     await serial.run(async () => {
       if (isClosed()) return;
       await this.#save(revision, options);
-      // The cached view would still offer what was released.
-      views.close();
     });
   }
 
@@ -201,7 +188,7 @@ export class Retainer {
   #put(sink: RecordSink, releasedRevision: number): void {
     const writer = new RecordWriter();
     const timeline = this.#times.periods;
-    putRetained(writer, sink, { releasedRevision, timeline, sweepMark: this.#sweepMark });
+    putRetained(writer, sink, { releasedRevision, timeline });
     putUntimed(writer, sink, this.#untimed);
   }
 
@@ -222,12 +209,4 @@ export class Retainer {
   get #retainsAny(): boolean {
     return this.retainedRevision < this.#options.applied().compactRevision;
   }
-}
-
-/** The oldest revision whose events are there. A compaction keeps those of its own (S30). */
-export function eventsRevisionOf(known: {
-  readonly retainedRevision: Revision;
-  readonly compactRevision: Revision;
-}): Revision {
-  return Math.min(known.retainedRevision + 1, known.compactRevision) as Revision;
 }

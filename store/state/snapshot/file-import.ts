@@ -90,14 +90,13 @@ export class FileImport {
 }
 
 /**
- * Removes the journal, and each meta record that a stream would not have, known or not. `sweeping`
- * stays: the files hold the sender's unfinished sweeps, which go on here as after a restart. So
- * does `counts`, which describes these keys.
+ * Removes the journal, and each meta record that a stream would not have, known or not. `index`
+ * stays, since the files hold its parts.
  */
 async function removeForeignRecords(engine: KvEngine, bulk: BulkWriter): Promise<void> {
-  const kept = [...snapshotMetaKeys(), META_KEYS.sweeping, META_KEYS.counts];
+  const kept = [...snapshotMetaKeys(), META_KEYS.index];
   for (const namespace of [NAMESPACE.meta, NAMESPACE.journal]) {
-    const iterator = engine.iterate(namespaceBounds(namespace), { keysOnly: true });
+    const iterator = engine.iterate(namespaceBounds(namespace));
     for await (const chunk of chunksOf(iterator)) {
       for (const { key } of chunk) if (!kept.some((own) => equalBytes(own, key))) bulk.delete(key);
       await bulk.write();

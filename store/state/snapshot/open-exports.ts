@@ -1,18 +1,25 @@
 /** The exports of one state that are running, which end when the state closes. */
-import type { KvEngine } from '../../engine';
+import { subtractHash128, type Hash128 } from '../../../base/encoding/hash128';
+import { ALL_KEYS } from '../../key-range';
+import type { AppliedRecord, KeyIndex } from '../../mvcc';
+import type { ScanSource } from '../read/change-scan';
 import type { ViewSource } from '../read/read-view';
-import type { Reclaimer } from '../reclaimer';
-import type { ExportLayout } from './export-meta';
-import { StateExport } from './state-export';
+import { exportMetaOf } from './export-meta';
+import { StateExport, type ExportContent } from './state-export';
+import type { TableSnapshots } from './table-snapshots';
 
 /** The parts of a state that its exports read and pin. */
-export interface OpenExportsOptions {
-  readonly engine: KvEngine;
+export interface OpenExportsOptions extends ScanSource {
+  readonly index: KeyIndex;
+  readonly clusterId: string;
   readonly views: ViewSource;
-  readonly reclaimer: Reclaimer;
+  readonly tables: TableSnapshots;
+  readonly applied: () => AppliedRecord;
+  /** Shares of the published state hash. */
+  readonly published: Readonly<Record<'keysHash' | 'sessionsHash', Hash128>>;
 }
 
-/** Starts exports, and frees the files that each has pinned. */
+/** Starts exports, and knows which are open. */
 export class OpenExports {
   readonly #options: OpenExportsOptions;
   /** With whether each is for a peer. */
@@ -23,13 +30,20 @@ export class OpenExports {
   }
 
   /** Exports the current state. The caller closes the result. */
-  open(layout: ExportLayout, isForPeer: boolean): StateExport {
-    const { engine, views, reclaimer } = this.#options;
-    const view = views.acquire();
-    const each = new StateExport(engine, view, layout, () => {
-      this.#open.delete(each);
-      if (view.snapshot.isIteratorBacked) reclaimer.freeUnpinned();
-    });
+  open(content: ExportContent, isForPeer: boolean): StateExport {
+    const source = this.#options;
+    const { clusterId, index, views, published } = source;
+    const tables = source.tables.acquire();
+    const view = views.acquire(content === 'retained' ? 'retained' : 'compact');
+    const applied = { ...source.applied(), stateHash: source.applied().stateHash.slice() };
+    if (content === 'backup') subtractHash128(applied.stateHash, published.sessionsHash);
+    const start = { compactDone: view.pinnedRevision, baseRevision: view.baseRevision };
+    const keys = index.count(ALL_KEYS, view.revision);
+    const meta = exportMetaOf({ ...start, clusterId, applied, keys });
+    const onClosed = (): void => void this.#open.delete(each);
+    const keysHash = published.keysHash.slice();
+    const each = new StateExport({ source, view, tables, meta, keysHash, content, onClosed });
+    each.estimatedBytes = index.liveBytes + index.history.bytesFrom(view.pinnedRevision);
     this.#open.set(each, isForPeer);
     return each;
   }

@@ -1,7 +1,7 @@
 /**
  * The snapshot stream format. The header is one checked record:
  *
- *   varint format · varint schema · id clusterId · the value of `meta.applied` with its checksum
+ *   varint 3 · varint schema · id clusterId · varint keys · `meta.applied` with its checksum
  *
  * and the pieces together are one stream of records in key order, each with its own checksum:
  *
@@ -9,6 +9,8 @@
  *   varint 0 · varint parts · ( u8 namespace · varint count )*
  *
  * The end marker has the record count of each namespace, so that a missing record is detected.
+ *
+ * Layouts 1 to 4 have format 1, whose header lacks the number of keys.
  *
  * A state that is sent as files (`engine/engine-files.ts`) has the header
  *
@@ -22,8 +24,8 @@ import { isStoreError, storeError, type StoreError } from '../../errors';
 import { HIGHEST_LIMITS } from '../../limits';
 import { decodeApplied, decodeBody, NAMESPACE, RecordWriter, type AppliedRecord } from '../../mvcc';
 
-/** The only version of the stream of records so far. */
-const FORMAT_VERSION = 1;
+const FORMAT_VERSION = 3;
+const OLD_FORMAT_VERSION = 1;
 const FILES_FORMAT_VERSION = 2;
 /** The key that the header's checksum covers. It is never stored in an engine. */
 const HEADER_KEY = Uint8Array.of(NAMESPACE.meta, 0x68);
@@ -42,6 +44,8 @@ export function valueBytesMaxOf(key: Uint8Array): number {
 export interface SnapshotHeader {
   readonly schema: number;
   readonly clusterId: string;
+  /** The number of keys. A header of files or of format 1 lacks it. */
+  readonly keys?: number | undefined;
   readonly applied: AppliedRecord;
   /** `applied` as it is encoded in the engine. */
   readonly appliedValue: Uint8Array;
@@ -66,18 +70,25 @@ export function encodeSnapshotHeader(header: Omit<SnapshotHeader, 'applied'>): U
   const writer = new RecordWriter();
   writer.key(NAMESPACE.meta).raw(HEADER_KEY.subarray(1)).body();
   writer.varint(FORMAT_VERSION).varint(header.schema).id(header.clusterId);
-  return copyBytes(writer.raw(header.appliedValue).finish().value);
+  return copyBytes(
+    writer
+      .varint(header.keys ?? 0)
+      .raw(header.appliedValue)
+      .finish().value,
+  );
 }
 
 /** Decodes a header. Throws `STORE_CORRUPT` if corrupt, and `STORE_INVALID` for another format. */
 export function decodeSnapshotHeader(location: string, bytes: Uint8Array): SnapshotHeader {
   return decodeBody(location, HEADER_KEY, bytes, (body) => {
     const format = body.next();
-    if (format !== FORMAT_VERSION) throw otherFormat(format);
+    if (format !== FORMAT_VERSION && format !== OLD_FORMAT_VERSION) throw otherFormat(format);
     const schema = body.next();
     const clusterId = body.id();
+    const keys = format === FORMAT_VERSION ? body.next() : undefined;
     const appliedValue = body.rest();
-    return { schema, clusterId, applied: decodeApplied(location, appliedValue), appliedValue };
+    const applied = decodeApplied(location, appliedValue);
+    return { schema, clusterId, keys, applied, appliedValue };
   });
 }
 
@@ -268,6 +279,6 @@ function otherFormat(format: number): StoreError {
   return storeError(
     'STORE_INVALID',
     `Unsupported snapshot format version ${String(format)} (supported: ` +
-      `${String(FORMAT_VERSION)}). Run the same keelson version on both members`,
+      `up to ${String(FORMAT_VERSION)}). Run the same keelson version on both members`,
   );
 }

@@ -1,27 +1,38 @@
 /**
- * Streams the state from an engine snapshot while applies continue. Every record's checksum is
- * verified on the way, so corruption at the source does not spread.
+ * Streams the state at one revision while applies continue. Every record's checksum is verified on
+ * the way, and a missing one is noticed, so corruption at the source does not spread.
  */
 import { assert } from '../../../base/assert';
-import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import type { Hash128 } from '../../../base/encoding/hash128';
 import { mark } from '../../../base/mark';
-import type { EngineEntry, EngineIterator, KvEngine } from '../../engine';
+import { chunksOf, type EngineEntry } from '../../engine';
 import { storeError } from '../../errors';
-import {
-  checkedBody,
-  FIRST_REVISION,
-  NAMESPACE,
-  snapshotParts,
-  type SnapshotPart,
-} from '../../mvcc';
+import { checkedBody, corrupt, cutOf, encodeChange, NAMESPACE, namespaceBounds } from '../../mvcc';
+import { FIRST_REVISION, RecordWriter, TABLE_NAMESPACES, TableSums } from '../../mvcc';
+import { scanChanges, scanVisible, type ScanSource } from '../read/change-scan';
 import type { ReadView } from '../read/read-view';
-import { SweptView } from '../sweep/swept-view';
-import { readExportMeta, type ExportLayout, type ExportMeta } from './export-meta';
+import type { ExportMeta } from './export-meta';
 import { encodedBytes, encodeEnd, encodeRecords } from './snapshot-format';
-import { isBelow, withoutPauses } from './without-compacted';
+import type { HeldTables } from './table-snapshots';
+import { withoutPauses } from './without-pauses';
 
-/** `whole` is for members of the cluster. A `backup` lacks the sessions and compacted history. */
-export type ExportContent = 'whole' | 'backup';
+/**
+ * `whole` is for members of the cluster, and a `backup` lacks the sessions. Only `retained`, for a
+ * scrub, has compacted history.
+ */
+export type ExportContent = 'whole' | 'backup' | 'retained';
+
+/** What an export reads. It takes over `view` and `tables`. */
+export interface StateExportOptions {
+  readonly source: ScanSource;
+  readonly view: ReadView;
+  readonly tables: HeldTables;
+  readonly meta: ExportMeta;
+  /** The keys' share of the state hash. */
+  readonly keysHash: Hash128;
+  readonly content: ExportContent;
+  readonly onClosed: () => void;
+}
 
 /** Skipping a record costs as much as this many bytes. */
 const SKIPPED_RECORD_BYTES = 256;
@@ -29,46 +40,28 @@ const SKIPPED_RECORD_BYTES = 256;
 /** A single-use stream of one state. One call at a time. */
 export class StateExport {
   readonly view: ReadView;
-  /** About how long the whole stream is; 0 until that can be told. It improves as it is read. */
+  /** About how long the whole stream is. */
   estimatedBytes = 0;
-  readonly #engine: KvEngine;
-  readonly #layout: ExportLayout;
-  readonly #onClosed: () => void;
-  readonly #swept: SweptView;
-  /**
-   * One iterator covers each part, since LevelDB reports an unreadable block only at its end. They
-   * are made before the view is iterator-backed, when finding a first record would block the event
-   * loop.
-   */
-  readonly #parts: readonly (readonly [SnapshotPart, EngineIterator])[];
+  readonly #options: StateExportOptions;
   readonly #stream: AsyncGenerator<Uint8Array, undefined>;
-  readonly #skipsCompacted: boolean;
-  #meta: ExportMeta | undefined;
   /** Encoded, and not handed out yet. */
   #encoded: Uint8Array = new Uint8Array(0);
   #pieceBytes = 0;
-  #streamedBytes = 0;
-  #estimatedAtBytes = 0;
+  #skippedBytes = 0;
   #isReading = false;
   #isClosed = false;
   #cause = '';
 
-  /** Takes over `view`: it is released by `close`, which calls `onClosed`. */
-  constructor(engine: KvEngine, view: ReadView, layout: ExportLayout, onClosed: () => void) {
-    this.view = view;
-    this.#engine = engine;
-    this.#layout = layout;
-    this.#onClosed = onClosed;
-    const { snapshot } = view;
-    this.#parts = snapshotParts().map((part) => [part, engine.iterate(part.bounds, { snapshot })]);
-    this.#skipsCompacted = 'omittedSessions' in layout && view.compactRevision > FIRST_REVISION;
-    this.#stream = this.#skipsCompacted ? withoutPauses(this.#encode()) : this.#encode();
-    this.#swept = new SweptView(engine, view, () => this.#checkOpen());
+  constructor(options: StateExportOptions) {
+    this.view = options.view;
+    this.#options = options;
+    const maySkip = this.view.pinnedRevision > FIRST_REVISION;
+    this.#stream = maySkip ? withoutPauses(this.#encode()) : this.#encode();
   }
 
-  /** What the receiver needs before the first piece. It reads the records of pending sweeps. */
+  /** What the receiver needs before the first piece. */
   meta(): Promise<ExportMeta> {
-    return this.#read(() => this.#readMeta());
+    return this.#read(() => Promise.resolve(this.#options.meta));
   }
 
   /** The next piece of at most `bytesMax`; undefined at the end. */
@@ -83,7 +76,7 @@ export class StateExport {
     });
   }
 
-  /** Releases the engine snapshot. Idempotent, and safe during a read. A failed read does it. */
+  /** Releases the view. Idempotent, and safe during a read. A failed read does it. */
   close(cause = 'the state was closed or replaced'): void {
     if (this.#isClosed) return;
     this.#cause = cause;
@@ -109,9 +102,9 @@ export class StateExport {
   async #release(): Promise<void> {
     // Ignore a failure to close an iterator: closing the engine will close it.
     await this.#stream.return(undefined).catch(() => undefined);
-    await Promise.allSettled(this.#parts.map(([, iterator]) => iterator.close()));
+    this.#options.tables.release();
     this.view.release();
-    this.#onClosed();
+    this.#options.onClosed();
   }
 
   #checkOpen(): void {
@@ -119,64 +112,70 @@ export class StateExport {
     throw storeError('STORE_STOPPED', `Snapshot export aborted: ${this.#cause}`);
   }
 
-  async #readMeta(): Promise<ExportMeta> {
-    this.#meta ??= await readExportMeta(this.#engine, this.view, this.#swept, this.#layout);
-    return this.#meta;
-  }
-
-  /**
-   * The state's size on disk says little, since it is compressed and includes garbage. So this
-   * extrapolates from the share of it that lies before `nextKey`.
-   */
-  async #estimate(nextKey: Uint8Array): Promise<void> {
-    const bytes = (this.#estimatedAtBytes = this.#streamedBytes);
-    const before = await this.#engine.sizeBytes({ start: EMPTY_BYTES, end: nextKey });
-    const after = await this.#engine.sizeBytes({ start: nextKey });
-    if (before > 0) this.estimatedBytes = Math.round(bytes * (1 + after / before));
-  }
-
   /** As many whole records at a time as fit into a piece, and then the end marker. */
   async *#encode(): AsyncGenerator<Uint8Array, undefined> {
-    const records: EngineEntry[] = [...(await this.#readMeta()).records];
-    const counts = new Map<number, number>([[NAMESPACE.meta, records.length]]);
-    let bytes = records.reduce((sum, record) => sum + encodedBytes(record), 0);
-    let skipped = 0;
-    const { location } = this.#engine;
-    const { exportEstimateBytes, exportSkippedBytes } = this.view.tuning;
-    for (const [part, iterator] of this.#parts) {
-      if (part.namespace === NAMESPACE.session && 'omittedSessions' in this.#layout) continue;
+    const counts = new Map<number, number>();
+    const records: EngineEntry[] = [];
+    let bytes = 0;
+    for await (const chunk of this.#records()) {
       this.#checkOpen();
-      let count = 0;
-      for await (const chunk of this.#swept.records(part.namespace, iterator, this.#pieceBytes)) {
-        for (const entry of chunk) {
-          checkedBody(location, entry.key, entry.value);
-          const size = encodedBytes(entry);
-          if (this.#skipsCompacted && isBelow(this.view.compactRevision, location, entry)) {
-            skipped += size + SKIPPED_RECORD_BYTES;
-            continue;
-          }
-          count += 1;
-          if (bytes + size > this.#pieceBytes) {
-            this.#streamedBytes += bytes;
-            const isDue = this.#streamedBytes - this.#estimatedAtBytes >= exportEstimateBytes;
-            if (isDue) await this.#estimate(entry.key);
-            yield encodeRecords(records.splice(0));
-            bytes = 0;
-          }
-          records.push(entry);
-          bytes += size;
+      for (const record of chunk) {
+        const size = encodedBytes(record);
+        if (bytes + size > this.#pieceBytes && records.length > 0) {
+          yield encodeRecords(records.splice(0));
+          bytes = 0;
         }
-        if (skipped < exportSkippedBytes) continue;
-        mark('backup skipped much history');
-        // Without a record, this is the empty piece that `withoutPauses` replaces.
-        yield encodeRecords(records.splice(0));
-        this.#streamedBytes += bytes;
-        bytes = 0;
-        skipped = 0;
+        const namespace = record.key[0] as number;
+        counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
+        records.push(record);
+        bytes += size;
       }
-      if (count > 0 || !part.isOptional) counts.set(part.namespace, count);
+      if (this.#skippedBytes < this.view.tuning.exportSkippedBytes) continue;
+      mark('backup skipped much history');
+      // Without a record, this is the empty piece that `withoutPauses` replaces.
+      yield encodeRecords(records.splice(0));
+      bytes = 0;
+      this.#skippedBytes = 0;
     }
     if (records.length > 0) yield encodeRecords(records);
     yield encodeEnd(counts);
+  }
+
+  async *#records(): AsyncGenerator<readonly EngineEntry[]> {
+    const { source, meta } = this.#options;
+    const { pinnedRevision, baseRevision, revision } = this.view;
+    yield meta.records;
+    yield* this.#tables();
+    const cut = cutOf({ compactDone: pinnedRevision, baseRevision });
+    const skipped = (bytes: number): void => {
+      this.#skippedBytes += bytes + SKIPPED_RECORD_BYTES;
+    };
+    const later = scanChanges(source, { main: cut + 1, sub: 0, through: revision });
+    const writer = new RecordWriter();
+    for (const scan of [scanVisible(source, cut, skipped), later]) {
+      for await (const chunk of scan) {
+        yield chunk.map(({ change, record }) => record ?? encodeChange(writer, change));
+      }
+    }
+  }
+
+  async *#tables(): AsyncGenerator<readonly EngineEntry[]> {
+    const { source, tables, meta, content } = this.#options;
+    const { engine } = source;
+    const { start } = namespaceBounds(TABLE_NAMESPACES[0] as number);
+    const sessions = namespaceBounds(NAMESPACE.session);
+    const end = content === 'backup' ? sessions.start : sessions.end;
+    const sums = new TableSums();
+    const iterator = engine.iterate({ start, end }, { snapshot: tables.snapshot });
+    for await (const chunk of chunksOf(iterator)) {
+      for (const { key, value } of chunk) {
+        checkedBody(engine.location, key, value);
+        sums.put(key, value);
+      }
+      yield chunk;
+    }
+    tables.release();
+    const mismatch = sums.mismatch(meta.applied, this.#options.keysHash);
+    if (mismatch !== undefined) throw corrupt(engine.location, mismatch);
   }
 }

@@ -7,19 +7,19 @@ import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import {
   beginJournal,
-  CountsBuilder,
-  LATEST_SCHEMA_VERSION,
   NAMESPACE,
   putApplied,
   putFlushed,
   putInstalled,
   RecordWriter,
-  isKnownSchema,
+  SCHEMA_VERSION,
   type AppliedRecord,
+  type KeyIndex,
   type RecordSink,
 } from '../../mvcc';
 import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import { BulkWriter } from './bulk-writer';
+import { writeFirstIndex } from './first-index';
 import { SnapshotCheck } from './snapshot-check';
 import type { SnapshotHeader } from './snapshot-format';
 
@@ -37,16 +37,16 @@ export interface StateImportOptions {
 export class StateImport {
   readonly #check: SnapshotCheck;
   readonly #writer: BulkWriter;
-  readonly #counts: CountsBuilder;
+  readonly #tuning: StoreTuning;
   /** Meta records are written last, so that an incomplete state cannot be opened. */
   readonly #meta = new Map<string, { readonly key: Uint8Array; readonly value: Uint8Array }>();
 
   /** Throws `STORE_INVALID` for another cluster or layout, `STORE_CORRUPT` for a bad header. */
   constructor({ engine, clusterId, header, tuning = DEFAULT_TUNING }: StateImportOptions) {
-    this.#check = new SnapshotCheck(header);
+    this.#check = new SnapshotCheck(header, { buildsIndex: true, tuning });
     checkOrigin(this.#check.header, clusterId);
     this.#writer = new BulkWriter(engine, tuning);
-    this.#counts = new CountsBuilder(tuning.countBlocks);
+    this.#tuning = tuning;
   }
 
   /** The decoded header. */
@@ -57,7 +57,6 @@ export class StateImport {
   /** Verifies a piece, and begins to write it. Pieces may be split anywhere. One at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
-      this.#counts.add(key);
       if (key[0] === NAMESPACE.meta) {
         this.#meta.set(bytesId(key), { key: copyBytes(key), value: copyBytes(value) });
       } else this.#writer.put(key, value);
@@ -74,20 +73,22 @@ export class StateImport {
   async finish(): Promise<void> {
     this.#check.finish();
     const { applied } = this.header;
+    const { index, start } = this.#check;
+    const position = { ...start, revision: applied.revision };
+    await writeFirstIndex(this.#writer, index as KeyIndex, position, this.#tuning);
     await this.#writer.finish((batch) => {
       for (const { key, value } of this.#meta.values()) batch.put(key, value);
       putOwnRecords(batch, applied);
-      this.#counts.put(new RecordWriter(), batch, applied.revision);
     });
   }
 }
 
 /** Throws `STORE_INVALID` for a snapshot of another cluster, or in an unknown layout. */
 export function checkOrigin(found: SnapshotHeader, clusterId: string): void {
-  if (found.clusterId === clusterId && isKnownSchema(found.schema)) return;
+  if (found.clusterId === clusterId && found.schema === SCHEMA_VERSION) return;
   throw storeError(
     'STORE_INVALID',
-    `Snapshot mismatch: expected cluster ${clusterId} with layout 1 to ${LATEST_SCHEMA_VERSION}, ` +
+    `Snapshot mismatch: expected cluster ${clusterId} with layout ${SCHEMA_VERSION}, ` +
       `got cluster ${found.clusterId} with layout ${found.schema}`,
   );
 }

@@ -6,19 +6,16 @@
  * new one may instead continue at the same revision, with the history.
  */
 import { assert } from '../../../base/assert';
-import { equalBytes } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
-import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS, STORE_LIMITS } from '../../limits';
+import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS } from '../../limits';
 import {
   beginJournal,
-  CountsBuilder,
   decodeLease,
   initialConfiguration,
   initialMemberTable,
   isRestored,
-  LATEST_SCHEMA_VERSION,
   META_KEYS,
   NAMESPACE,
   putApplied,
@@ -29,17 +26,17 @@ import {
   putMetaCounter,
   RecordWriter,
   SCHEMA_VERSION,
-  USUAL_SCHEMA_VERSION,
+  TableSums,
   type AppliedRecord,
+  type KeyIndex,
   type PeerAddress,
+  type RecordSink,
 } from '../../mvcc';
-import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
+import type { StoreTuning } from '../../tuning';
 import type { AppliedPosition } from '../apply/batch-result';
 import { BulkWriter } from './bulk-writer';
+import { writeFirstIndex } from './first-index';
 import { SnapshotCheck } from './snapshot-check';
-
-/** The meta records that say where the history begins. */
-const HISTORY_META = [META_KEYS.baseRevision, META_KEYS.compactDone];
 
 /** The snapshot to restore, and how the new cluster begins. */
 export interface StateRestoreOptions {
@@ -64,33 +61,36 @@ export class StateRestore {
   readonly #options: StateRestoreOptions;
   readonly #check: SnapshotCheck;
   readonly #writer: BulkWriter;
-  readonly #counts: CountsBuilder;
+  /** Covers the leases and members, as far as they are written. */
+  readonly #sums = new TableSums();
+  readonly #summed: RecordSink = {
+    put: (key, value) => {
+      this.#sums.put(key, value);
+      this.#writer.put(key, value);
+    },
+    delete: (key) => this.#writer.delete(key),
+  };
   readonly #keepsHistory: boolean;
-  #schema = USUAL_SCHEMA_VERSION;
 
   constructor(options: StateRestoreOptions) {
     this.#options = options;
-    this.#check = new SnapshotCheck(options.header);
+    this.#check = new SnapshotCheck(options.header, { buildsIndex: true, tuning: options.tuning });
     const { revision } = this.#check.header.applied;
     assert(options.revision >= revision, 'a restore never lowers the revision', { revision });
     this.#keepsHistory = options.revision === revision;
-    if (this.#check.header.schema !== SCHEMA_VERSION) {
-      const found = `layout ${this.#check.header.schema}`;
-      throw storeError(
-        'STORE_INVALID',
-        `Cannot restore a snapshot of ${found}: it is not a backup`,
-      );
-    }
     this.#writer = new BulkWriter(options.engine, options.tuning);
-    this.#counts = new CountsBuilder((options.tuning ?? DEFAULT_TUNING).countBlocks);
   }
 
   /** Verifies a piece, and begins to write it. Pieces may be split anywhere. One at a time. */
   async write(piece: Uint8Array): Promise<void> {
     for (const { key, value } of this.#check.take(piece)) {
-      if (!isRestored(key[0] as number) && !(this.#keepsHistory && isHistory(key))) continue;
-      if (value.length > STORE_LIMITS.requestBytesMax) this.#schema = LATEST_SCHEMA_VERSION;
-      this.#counts.add(key);
+      if (key[0] === NAMESPACE.session) {
+        throw storeError(
+          'STORE_INVALID',
+          'Cannot restore a snapshot with sessions: it is not a backup',
+        );
+      }
+      if (!isRestored(key[0] as number)) continue;
       if (key[0] === NAMESPACE.lease) this.#putLease(key, value);
       else this.#writer.put(key, value);
       if (this.#writer.isDue) await this.#writer.startWrite();
@@ -101,13 +101,13 @@ export class StateRestore {
   #putLease(key: Uint8Array, value: Uint8Array): void {
     const lease = decodeLease('the snapshot', key, value);
     if (lease.ttlSeconds === LIFELONG_TTL_SECONDS && this.#options.memberCount > 1) {
-      putLease(new RecordWriter(), this.#writer, {
+      putLease(new RecordWriter(), this.#summed, {
         ...lease,
         ttlSeconds: LOCK_TTL_SECONDS,
         remainingSeconds: LOCK_TTL_SECONDS,
       });
     } else {
-      this.#writer.put(key, value);
+      this.#summed.put(key, value);
     }
   }
 
@@ -116,40 +116,37 @@ export class StateRestore {
     this.#check.finish();
     const { memberCount, revision } = this.#options;
     assert(members.length === memberCount, 'the leases were written for these members');
-    const { stateHash, compactRevision, logCrc } = this.#check.header.applied;
+    const { stateHash, compactRevision } = this.#check.header.applied;
+    const writer = new RecordWriter();
+    for (const each of initialMemberTable(members).members.values()) {
+      putMember(writer, this.#summed, each);
+    }
     const applied: AppliedRecord = {
       // Not 0, so that a member that joins later gets a snapshot and not only the log.
       index: 1,
       term: 1,
       revision,
-      compactRevision: revision,
+      compactRevision: this.#keepsHistory ? compactRevision : revision,
       stateHash,
-      logCrc: 0,
-      ...(this.#keepsHistory && { compactRevision, logCrc }),
+      tablesCrc: this.#sums.crc,
       link: 0,
       configuration: initialConfiguration(members),
     };
+    // History that is not kept counts as compacted, and the first start removes it.
+    const { compactDone } = this.#check.start;
+    const baseRevision = this.#keepsHistory ? this.#check.start.baseRevision : revision;
+    const keys = this.#check.index as KeyIndex;
+    await writeFirstIndex(this.#writer, keys, { revision, compactDone }, this.#options.tuning);
     await this.#writer.finish((batch) => {
-      const writer = new RecordWriter();
-      putMetaCounter(writer, batch, META_KEYS.schema, this.#schema);
+      putMetaCounter(writer, batch, META_KEYS.schema, SCHEMA_VERSION);
       putClusterId(writer, batch, clusterId);
-      if (!this.#keepsHistory) {
-        for (const key of HISTORY_META) putMetaCounter(writer, batch, key, revision);
-      }
+      putMetaCounter(writer, batch, META_KEYS.compactDone, compactDone);
+      putMetaCounter(writer, batch, META_KEYS.baseRevision, baseRevision);
       const begun = { ...applied, link: beginJournal(writer, batch, applied) };
       putApplied(writer, batch, begun);
       putFlushed(writer, batch, begun);
-      this.#counts.put(writer, batch, revision);
-      for (const each of initialMemberTable(members).members.values()) {
-        putMember(writer, batch, each);
-      }
     });
     const { index, term, configuration } = applied;
     return { index, term, confState: configuration };
   }
-}
-
-function isHistory(key: Uint8Array): boolean {
-  if (key[0] === NAMESPACE.revisionLog || key[0] === NAMESPACE.history) return true;
-  return HISTORY_META.some((each) => equalBytes(each, key));
 }

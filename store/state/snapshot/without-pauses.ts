@@ -1,25 +1,8 @@
-/**
- * Leaves compacted history out of a backup, although the member may retain it (S71). The file would
- * otherwise be larger, and keep deleted values for as long as it exists.
- */
+/** Keeps a stream moving while its source skips compacted history, which a member retains (S71). */
 import { concatBytes } from '../../../base/encoding/bytes';
-import type { EngineEntry } from '../../engine';
-import { decodeHistory, NAMESPACE, revisionOfKey } from '../../mvcc';
-import { isCompacted } from '../../version-size';
 
 /** The end of the stream so far that is held back, for that many stretches without a record. */
 const HELD_BYTES = 256;
-
-/** Whether a record is of the compacted history. */
-export function isBelow(
-  compactRevision: number,
-  location: string,
-  { key, value }: EngineEntry,
-): boolean {
-  if (key[0] === NAMESPACE.revisionLog) return revisionOfKey(key).main < compactRevision;
-  if (key[0] !== NAMESPACE.history) return false;
-  return isCompacted(decodeHistory(location, key, value), compactRevision);
-}
 
 /**
  * Passes the bytes on, with one in place of each empty piece. Skipping gigabytes takes longer than

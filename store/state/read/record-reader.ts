@@ -1,0 +1,139 @@
+/**
+ * Reads the versions that the index names. A record is never rewritten, so it is either the right
+ * one, or missing or damaged, which is corruption (S7).
+ */
+import { runSteps, waitFor, type Steps } from '../../../base/async/steps';
+import { mark } from '../../../base/mark';
+import type { Clock } from '../../../base/ports/clock';
+import { allowsSync, chunksOf, type KvEngine } from '../../engine';
+import type { KeyValue } from '../../kv';
+import { changeKey, corrupt, decodeChange, describeKey, revisionOfKey } from '../../mvcc';
+import type { ChangePosition, RecordName } from '../../mvcc';
+import type { StoreTuning } from '../../tuning';
+
+/** Where the records are. */
+export interface RecordReaderOptions {
+  readonly engine: KvEngine;
+  readonly tuning: StoreTuning;
+  /** Without it, lookups on this thread are not timed. */
+  readonly clock?: Pick<Clock, 'monotonicMs'> | undefined;
+  /** How many records are read on this thread. Default: as for a client. */
+  readonly syncRecords?: number;
+  /** Gives the pairs that the engine does not have yet. */
+  readonly unwritten?: (position: ChangePosition) => KeyValue | undefined;
+}
+
+/** A record to read, and its place in the result. */
+interface Wanted {
+  readonly name: RecordName;
+  readonly at: number;
+}
+
+/** The caller makes sure that removal leaves the records alone meanwhile. */
+export class RecordReader {
+  readonly #options: RecordReaderOptions;
+
+  constructor(options: RecordReaderOptions) {
+    this.#options = options;
+  }
+
+  /** One version, read on this thread even if that has to wait for the disk. */
+  readSync(name: RecordName): KeyValue {
+    const { engine, unwritten } = this.#options;
+    const staged = unwritten?.(name);
+    if (staged !== undefined) return staged;
+    const key = changeKey(name.main, name.sub);
+    return this.#pairOf(key, engine.getSync(key));
+  }
+
+  *one(name: RecordName): Steps<KeyValue> {
+    if (allowsSync(this.#options.engine, undefined)) return this.readSync(name);
+    return (yield* this.all([name]))[0] as KeyValue;
+  }
+
+  /** The versions in the order of `names`. A few are read at once, and others by the engine. */
+  *all(names: readonly RecordName[]): Steps<KeyValue[]> {
+    const { engine, tuning, clock, unwritten } = this.#options;
+    const { syncRecords = tuning.lookups.syncRecords } = this.#options;
+    const endMs = (clock?.monotonicMs() ?? 0) + tuning.lookups.syncMs;
+    let isSync = names.length <= syncRecords && allowsSync(engine, undefined);
+    let bytes = 0;
+    const pairs = new Array<KeyValue>(names.length);
+    const rest: Wanted[] = [];
+    for (const [at, name] of names.entries()) {
+      const pair = isSync ? this.readSync(name) : unwritten?.(name);
+      if (pair === undefined) rest.push({ name, at });
+      else pairs[at] = pair;
+      bytes += name.bytes;
+      isSync &&= bytes < tuning.turnBytes && (clock?.monotonicMs() ?? 0) <= endMs;
+    }
+    if (rest.length > 0) yield* waitFor(() => this.#fetch(rest, pairs));
+    return pairs;
+  }
+
+  /** Like {@link all}, for a caller that waits anyway. */
+  async read(names: readonly RecordName[]): Promise<KeyValue[]> {
+    return runSteps(this.all(names));
+  }
+
+  /** In the order of revisions, neighbours share LevelDB's blocks, and a run of them one scan. */
+  async #fetch(wanted: Wanted[], pairs: KeyValue[]): Promise<void> {
+    const { runRecords, runGap } = this.#options.tuning.lookups;
+    wanted.sort((a, b) => a.name.main - b.name.main || a.name.sub - b.name.sub);
+    const scattered: Wanted[] = [];
+    const scans: Promise<void>[] = [];
+    for (let start = 0, end = 1; start < wanted.length; start = end++) {
+      while (gapBetween(wanted[end - 1], wanted[end]) <= runGap) end += 1;
+      if (end - start >= runRecords) scans.push(this.#scan(wanted.slice(start, end), pairs));
+      else for (let at = start; at < end; at++) scattered.push(wanted[at] as Wanted);
+    }
+    // No read may outlast this call, which would let the caller close the engine under it.
+    for (const outcome of await Promise.allSettled([...scans, this.#lookUp(scattered, pairs)])) {
+      if (outcome.status === 'rejected') throw outcome.reason;
+    }
+  }
+
+  async #lookUp(wanted: readonly Wanted[], pairs: KeyValue[]): Promise<void> {
+    if (wanted.length === 0) return;
+    const keys = wanted.map(({ name }) => changeKey(name.main, name.sub));
+    const values = await this.#options.engine.getMany(keys);
+    wanted.forEach(({ at }, i) => (pairs[at] = this.#pairOf(keys[i] as Uint8Array, values[i])));
+  }
+
+  /** Gives up once it has passed too much that is not wanted, and looks the rest up. */
+  async #scan(run: readonly Wanted[], pairs: KeyValue[]): Promise<void> {
+    mark('run of records scanned');
+    const { engine, tuning } = this.#options;
+    const [first, last] = [run[0], run.at(-1)] as [Wanted, Wanted];
+    const start = changeKey(first.name.main, first.name.sub);
+    const iterator = engine.iterate({ start, end: changeKey(last.name.main, last.name.sub + 1) });
+    let bytesLeft = tuning.lookups.runGap * run.reduce((sum, { name }) => sum + name.bytes, 0);
+    let done = 0;
+    for await (const chunk of chunksOf(iterator, run.length)) {
+      for (const { key, value } of chunk) {
+        const { main, sub } = revisionOfKey(key);
+        const next = run[done];
+        bytesLeft -= value.length;
+        if (next?.name.main !== main || next.name.sub !== sub) continue;
+        pairs[next.at] = this.#pairOf(key, value);
+        done += 1;
+      }
+      if (done === run.length || bytesLeft < 0) break;
+    }
+    await this.#lookUp(run.slice(done), pairs);
+  }
+
+  #pairOf(key: Uint8Array, value: Uint8Array | undefined): KeyValue {
+    const { location } = this.#options.engine;
+    const change = value && decodeChange(location, key, value);
+    if (change?.kind === 'put') return change.keyValue;
+    throw corrupt(location, `record ${describeKey(key)} is missing`);
+  }
+}
+
+/** At least how many records the second is after the first. */
+function gapBetween(a: Wanted | undefined, b: Wanted | undefined): number {
+  if (a === undefined || b === undefined) return Infinity;
+  const { main, sub } = b.name;
+  return main === a.name.main ? sub - a.name.sub : main - a.name.main + sub;
+}
