@@ -10,6 +10,7 @@ import type { Revision } from '../../store/index';
 import type { ApiError } from '../machinery/status';
 import {
   changeKind,
+  followedBy,
   nameOfPath,
   resourceVersionOf,
   scopePrefix,
@@ -34,6 +35,8 @@ export class CacheWatcher {
   readonly #onSlow: () => void;
   #grace: Cancel | undefined;
   #hasEnded = false;
+  /** An event that waits to learn whether another of its revision follows. */
+  #held: StorageWatchEvent | undefined;
 
   constructor(options: {
     readonly request: WatchRequest;
@@ -70,12 +73,23 @@ export class CacheWatcher {
     return kind === undefined ? undefined : change.as(kind);
   }
 
-  /** Queues a change if it matches the watcher, and returns whether it did. */
-  offer(change: ChangeEvent): boolean {
+  /**
+   * Queues a change if it matches the watcher, and returns whether it did. If it is one of several,
+   * the caller must {@link flush} after the last.
+   */
+  offer(change: ChangeEvent, isOneOfSeveral = false): boolean {
     const event = this.seen(change);
     if (event === undefined) return false;
-    this.#push(event);
+    if (this.#held !== undefined) this.#push(followedBy(this.#held, event));
+    if (isOneOfSeveral) this.#held = event;
+    else this.#push(event);
     return true;
+  }
+
+  /** Queues the last of several changes. */
+  flush(): void {
+    if (this.#held !== undefined) this.#push(this.#held);
+    this.#held = undefined;
   }
 
   /** Queues a bookmark of a revision whose events were all offered to this watcher (K15, K19). */

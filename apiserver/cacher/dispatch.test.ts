@@ -75,7 +75,11 @@ t.test('several changes of one revision do not pause, so no watch ends between t
   const dispatcher = new Dispatcher(terms);
   const request = { scope: { namespace: undefined, name: undefined }, predicate: everything };
   for (let i = 0; i < WATCHERS; i++)
-    dispatcher.add({ request, offer: () => true } as unknown as CacheWatcher);
+    dispatcher.add({
+      request,
+      offer: () => true,
+      flush: () => undefined,
+    } as unknown as CacheWatcher);
   const change = { path: 'ns/a' } as unknown as ChangeEvent;
   t.same(dispatcher.dispatch([change, change]).next(), { done: true, value: 2 * WATCHERS });
   t.equal(dispatcher.dispatch([change]).next().done, false, 'a single one does');

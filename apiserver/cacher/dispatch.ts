@@ -34,6 +34,8 @@ export class Dispatcher {
   /** The change that has yet to reach some of its watchers. */
   #current: ChangeEvent | undefined;
   #delivered = 0;
+  /** The watchers that a dispatch of several changes has reached. */
+  #holding: Set<CacheWatcher> | undefined;
 
   constructor(terms: ExactTerms) {
     this.#terms = terms;
@@ -70,11 +72,12 @@ export class Dispatcher {
 
   /**
    * Offers each change to the candidate watchers, and returns the number of deliveries. Only a
-   * single change pauses: a watch that ended between two of one revision would resume after both.
+   * single change pauses, since a watcher holds each of several back until it knows the next.
    */
   *dispatch(changes: readonly ChangeEvent[]): Work<number> {
     let visited = 0;
     this.#delivered = 0;
+    this.#holding = changes.length > 1 ? new Set() : undefined;
     for (const change of changes) {
       this.#dispatches += 1;
       this.#current = change;
@@ -84,6 +87,8 @@ export class Dispatcher {
       }
     }
     this.#current = undefined;
+    for (const watcher of this.#holding ?? []) watcher.flush();
+    this.#holding = undefined;
     return this.#delivered;
   }
 
@@ -95,7 +100,9 @@ export class Dispatcher {
   #offer(watcher: CacheWatcher): void {
     if (this.#current === undefined || watcher.lastDispatch === this.#dispatches) return;
     watcher.lastDispatch = this.#dispatches;
-    if (watcher.offer(this.#current)) this.#delivered += 1;
+    if (!watcher.offer(this.#current, this.#holding !== undefined)) return;
+    this.#holding?.add(watcher);
+    this.#delivered += 1;
   }
 
   *#candidates(change: ChangeEvent): IterableIterator<CacheWatcher> {

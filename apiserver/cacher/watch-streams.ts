@@ -12,6 +12,7 @@ import { expired, timeout, type ApiError } from '../machinery/status';
 import {
   endedWatch,
   flowOf,
+  followedBy,
   isInScope,
   resourceVersionOf,
   revisionOf,
@@ -130,12 +131,16 @@ export class WatchStreams {
         yield { kind: 'bookmark', resourceVersion, initialEventsEnd: true };
       }
       let examined = 0;
+      let held: StorageWatchEvent | undefined;
       for (const change of beginning.backlog) {
         if (++examined % OBJECTS_PER_STEP === 0) await flow.turn();
         if (isAborted(signal)) return undefined;
         const event = watcher.seen(change);
-        if (event !== undefined) yield event;
+        if (event === undefined) continue;
+        if (held !== undefined) yield followedBy(held, event);
+        held = event;
       }
+      if (held !== undefined) yield held;
       const behindMs = openedMs - (beginning.behindSinceMs ?? openedMs);
       if (request.bookmarks && behindMs >= LATE_RESUME_MS) {
         yield {

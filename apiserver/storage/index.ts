@@ -43,6 +43,7 @@ export {
 export { ObjectLeases } from './object-lease';
 export { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
 export { ReadWarnings } from './read-warnings';
+export { followedBy } from './shared-revision';
 export { SharedParts } from './shared-bytes';
 export {
   atNewestRevision,

@@ -11,6 +11,7 @@ import { toApiError, translated, WATCH_TOO_OLD } from './errors';
 import { isSelected, listFromStore } from './kv-list';
 import { decodePair, flowOf, type KvResource } from './kv-resource';
 import { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
+import { followedBy } from './shared-revision';
 import type { StorageWatchEvent, StoredList, WatchRequest } from './storage';
 import { wholeList } from './whole-list';
 
@@ -103,13 +104,24 @@ async function* eventsOf(
   const flow = flowOf(resource, request);
   for await (const batch of watch) {
     if (batch.kind === 'events') {
+      // An event waits for the next of its revision only, which may fail to decode.
+      let held: StorageWatchEvent | undefined;
+      let heldRevision = after;
       for (const event of batch.events) {
         const { modRevision } = event.keyValue;
         if (modRevision <= after) continue;
+        if (held !== undefined && modRevision > heldRevision) {
+          yield held;
+          held = undefined;
+        }
         await flow.shortTurn();
         const seen = seenThrough(resource, request, event, modRevision);
-        if (seen !== undefined) yield seen;
+        if (seen === undefined) continue;
+        if (held !== undefined) yield followedBy(held, seen);
+        held = seen;
+        heldRevision = modRevision;
       }
+      if (held !== undefined) yield held;
     } else if (request.bookmarks && batch.revision >= after && batch.revision > 0) {
       const resourceVersion = resourceVersionOf(batch.revision);
       yield { kind: 'bookmark', resourceVersion, initialEventsEnd: false };

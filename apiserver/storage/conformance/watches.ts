@@ -17,6 +17,7 @@ import {
   WatchReader,
   type SubjectFactory,
 } from './harness';
+import { conformSharedRevisions } from './shared-revisions';
 
 const BOOKMARKS = { bookmarks: true, initialEventsEnd: true };
 
@@ -25,6 +26,7 @@ export function conformWatches(t: Test, make: SubjectFactory): void {
   conformStarts(t, make);
   conformPositions(t, make);
   conformEvents(t, make);
+  conformSharedRevisions(t, make);
 }
 
 function conformPositions(t: Test, make: SubjectFactory): void {
