@@ -19,7 +19,7 @@ import { invalidField, requiredField } from '../machinery/field-error';
 import { dnsSubdomainProblems } from '../machinery/name-validation';
 import type { Builtin } from '../storage';
 import { resourceFields, ruleFields } from './rule-fields';
-import { checkResources, checkVerbs, type NameContext } from './rule-names';
+import { checkResources, checkVerbs } from './rule-names';
 
 const LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 const STAGES = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
@@ -88,7 +88,7 @@ export function parseAuditPolicy(
     omitStages: stagesOf(policy.omitStages),
     omitManagedFields: policy.omitManagedFields.flag() ?? false,
   };
-  const rules = policy.rules.items().map((rule) => ruleOf(rule, common, { builtins, warn }));
+  const rules = policy.rules.items().map((rule) => ruleOf(rule, common, builtins));
   if (rules.length === 0) policy.rules.refuse(requiredField('rules', ''));
   return new AuditPolicy(rules);
 }
@@ -96,17 +96,17 @@ export function parseAuditPolicy(
 function ruleOf(
   field: ConfigField,
   common: Omit<AuditDecision, 'level'>,
-  names: NameContext,
+  builtins: readonly Builtin[],
 ): AuditRule {
   const rule = ruleFields(field);
   const namespaces = rule.namespaces.texts();
-  const resources = rule.resources.items().map((item) => resourceRuleOf(item, names));
+  const resources = rule.resources.items().map((item) => resourceRuleOf(item, builtins));
   const nonResourceUrls = rule.nonResourceURLs.items().map(urlPatternOf);
   if (nonResourceUrls.length > 0 && resources.length + namespaces.length > 0) {
     const why = 'a rule cannot apply to both regular resources and non-resource URLs';
     throw new ConfigError(`${rule.nonResourceURLs.path}: ${why}`);
   }
-  checkVerbs(rule.verbs, resources.length + namespaces.length > 0, names.warn);
+  checkVerbs(rule.verbs, resources.length + namespaces.length > 0);
   return {
     decision: {
       level: rule.level.choice(LEVELS),
@@ -122,7 +122,7 @@ function ruleOf(
   };
 }
 
-function resourceRuleOf(field: ConfigField, names: NameContext): ResourceRule {
+function resourceRuleOf(field: ConfigField, builtins: readonly Builtin[]): ResourceRule {
   const { group, resources, resourceNames } = resourceFields(field);
   const rule = {
     group: groupOf(group),
@@ -132,7 +132,7 @@ function resourceRuleOf(field: ConfigField, names: NameContext): ResourceRule {
   if (rule.resourceNames.length > 0 && rule.resources.length === 0) {
     resources.refuse(requiredField(resources.path, 'resourceNames needs at least one resource'));
   }
-  checkResources({ group, resources }, rule.group, names);
+  checkResources({ group, resources }, rule.group, builtins);
   return rule;
 }
 

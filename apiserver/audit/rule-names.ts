@@ -4,7 +4,7 @@
  * their own, so only a near miss of a built-in name is an error.
  */
 import { isTypoOf } from '../../base/arguments/typos';
-import type { ConfigField, Warn } from '../machinery/config-field';
+import type { ConfigField } from '../machinery/config-field';
 import { invalidField } from '../machinery/field-error';
 import { groupResourceName } from '../machinery/object';
 import { isNearMiss, type Builtin } from '../storage';
@@ -17,18 +17,12 @@ const METHODS = new Map([
   ['head', 'get'],
 ]);
 
-/** What the names are compared with, and where a doubt goes. */
-export interface NameContext {
-  readonly builtins: readonly Builtin[];
-  readonly warn: Warn | undefined;
-}
-
 /** Throws a `ConfigError` for a near miss. `isOfResources`: the rule matches no other URLs. */
-export function checkVerbs(field: ConfigField, isOfResources: boolean, warn?: Warn): void {
+export function checkVerbs(field: ConfigField, isOfResources: boolean): void {
   const verbs = field.texts();
   for (const item of field.items()) {
     const verb = item.text();
-    if (verb === '*') warn?.(`${item.path}: "*" matches no verb. For all, leave "verbs" out`);
+    if (verb === '*') refuse(item, 'For all verbs, leave "verbs" out');
     const known = [...VERBS, ...METHODS.keys()].find((each) => isTypoOf(verb, each));
     if (known === undefined) continue;
     const meant = isOfResources ? (METHODS.get(known) ?? known) : known;
@@ -41,7 +35,7 @@ export function checkVerbs(field: ConfigField, isOfResources: boolean, warn?: Wa
 export function checkResources(
   fields: { readonly group: ConfigField; readonly resources: ConfigField },
   group: string,
-  { builtins, warn }: NameContext,
+  builtins: readonly Builtin[],
 ): void {
   const meantGroup = groupMeantBy(group, builtins);
   if (meantGroup !== undefined) reject(fields.group, `"${meantGroup}"`);
@@ -50,12 +44,9 @@ export function checkResources(
     const isInGroup = (each: Builtin): boolean => group === '*' || each.group === group;
     const namesakes = builtins.filter((each) => each.resource === resource);
     if (resource === '*' || namesakes.some(isInGroup)) continue;
-    const meant = resourceMeantBy(resource, group, builtins);
+    const misplaced = builtins.some(isInGroup) ? namesakes[0] : undefined;
+    const meant = resourceMeantBy(resource, group, builtins) ?? misplaced;
     if (meant !== undefined) reject(item, `"${meant.resource}" in the group "${meant.group}"`);
-    if (namesakes[0] !== undefined && builtins.some(isInGroup)) {
-      const own = namesakes[0].group;
-      warn?.(`${item.path}: "${resource}" is in the group "${own}", so it matches nothing here`);
-    }
   }
 }
 
@@ -82,6 +73,10 @@ function resourceMeantBy(
 }
 
 function reject(field: ConfigField, meant: string): never {
-  const detail = `matches no request, so a later rule would decide. Did you mean ${meant}?`;
+  return refuse(field, `Did you mean ${meant}?`);
+}
+
+function refuse(field: ConfigField, remedy: string): never {
+  const detail = `matches no request, so a later rule would decide. ${remedy}`;
   return field.refuse(invalidField(field.path, field.text(), detail));
 }

@@ -121,6 +121,8 @@ t.test('a near miss of a built-in name in an audit rule is an error', (t) => {
     [of('*', 'Secret'), 'secrets'],
     [of('*', 'deployment'), 'deployments'],
     [of('networking.k8s.io', 'ingress'), 'ingresses'],
+    [of('apps', 'secrets'), 'secrets'],
+    [of('', 'deployments'), 'deployments'],
     [of('v1', 'secrets'), ''],
     [of('core', ''), ''],
     [of('app', '"*"'), 'apps'],
@@ -151,8 +153,7 @@ t.test('a near miss of a built-in name in an audit rule is an error', (t) => {
   ]) {
     t.strictSame(warningsOf(rule), [], rule);
   }
-  t.match(warningsOf('verbs: ["*"]'), [/matches no verb/]);
-  t.match(warningsOf(of('apps', 'secrets')), [/is in the group ""/]);
+  t.throws(() => warningsOf('verbs: ["*"]'), /leave "verbs" out/);
   t.end();
 });
 
