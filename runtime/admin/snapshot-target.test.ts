@@ -99,7 +99,7 @@ t.test('a damaged backup is kept, unless the save is forced', async (t) => {
     t.equal(await save(path), `${path}.replaced.${number}`);
   }
   replace(path, files.damaged);
-  t.equal(await save(path, { force: true }), undefined);
+  t.equal(await save(path, { force: true }), `${path}.replaced.4`);
 });
 
 t.test('any other file needs --force', async (t) => {

@@ -20,8 +20,8 @@ export interface SnapshotTarget {
 
 /**
  * Scripts save over their previous backup, which they may have compressed with gzip, or over the
- * empty file that `mktemp` made. Throws for any other file. `force` discards every file that is not
- * recognized as a backup, but never a better backup: a nightly job may always pass it.
+ * empty file that `mktemp` made. Throws for any other file. `force` discards such a file, but
+ * never a better backup, nor one that is too damaged to compare: a nightly job may always pass it.
  */
 export async function prepareTarget(
   path: string,
@@ -56,7 +56,7 @@ export async function prepareTarget(
 async function mustKeep(path: string, written: string, force: boolean): Promise<boolean> {
   if (((await statIfPresent(path))?.size ?? 0) === 0) return false;
   const older = await readBackupIdentity(path);
-  if (older === undefined) return !force;
+  if (older === undefined) return !force || isSnapshot(await headOf(path));
   const newer = await readBackupIdentity(written);
   return newer === undefined || !supersedes(newer, older);
 }
