@@ -1,5 +1,6 @@
-/** Turns the bytes in results into Buffers, without copying them. */
+/** Turns the bytes in results into Buffers. Only an event that watches share is copied. */
 import type { KeyValue, OperationResult, OptimisticResult, TxnResult, WatchBatch } from '../kv';
+import { isSharedEvent } from '../wire/client/shared-events';
 
 /** A Buffer over the same memory. */
 export function asBuffer(bytes: Uint8Array): Buffer {
@@ -29,15 +30,19 @@ export function txnResultOf(result: TxnResult): TxnResult<Buffer> {
   return { ...result, results: result.results.map(operationResultOf) };
 }
 
-/** A batch of a watch. */
+/** A batch of a watch, whose reader may change the bytes. */
 export function batchOf(batch: WatchBatch): WatchBatch<Buffer> {
   if (batch.kind === 'progress') return batch;
-  const events = batch.events.map(({ kind, keyValue, previous }) => ({
-    kind,
-    keyValue: keyValueOf(keyValue),
-    previous: maybeKeyValueOf(previous),
-  }));
+  const events = batch.events.map((event) => {
+    const { kind, keyValue, previous } = event;
+    const convert = isSharedEvent(event) ? copyOf : keyValueOf;
+    return { kind, keyValue: convert(keyValue), previous: previous && convert(previous) };
+  });
   return { ...batch, events };
+}
+
+function copyOf(keyValue: KeyValue): KeyValue<Buffer> {
+  return { ...keyValue, key: Buffer.from(keyValue.key), value: Buffer.from(keyValue.value) };
 }
 
 function operationResultOf(result: OperationResult): OperationResult<Buffer> {

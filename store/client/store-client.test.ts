@@ -76,6 +76,21 @@ withStore('list, count and delete take a key, a prefix or a range', async (t, st
   t.equal((await store.delete({ start: '' })).deleted, 2);
 });
 
+withStore('a watch may change its bytes, and no other watch sees that', async (t, store) => {
+  await store.put('w', 'old');
+  const watches = [store.watch('w'), store.watch('w'), store.watch({ prefix: '' })];
+  await Promise.all(watches.map((watch) => watch.requestProgress()));
+  await store.put('w', 'new');
+  for (const watch of watches) {
+    for await (const { keyValue, previous } of watch.events()) {
+      const parts = [keyValue.key, keyValue.value, previous!.value];
+      t.strictSame(parts.map(String), ['w', 'new', 'old']);
+      for (const bytes of parts) bytes.fill(0);
+      break;
+    }
+  }
+});
+
 withStore('a watch takes a key or a prefix, and yields batches or events', async (t, store) => {
   const byKey = store.watch('/a/1');
   const byPrefix = store.watch({ prefix: '/a/' });

@@ -10,6 +10,7 @@ import { checkWatch } from '../../watch';
 import { ClientWatch, type WatchClient } from './client-watch';
 import type { ServerBody } from '../messages';
 import { lostQuorumAt } from './request-errors';
+import { markShared } from './shared-events';
 import { fromWireFailure } from '../wire-failure';
 
 /** What the table needs of its client. */
@@ -155,6 +156,7 @@ export class WatchTable implements WatchClient {
     }
     if (body.kind === 'events') {
       const { watchIds, revision, events, more } = body;
+      if (watchIds.length > 1) markShared(events);
       for (const watchId of watchIds) this.#byWireId.get(watchId)?.receive(revision, events, more);
       return;
     }
