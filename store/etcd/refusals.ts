@@ -124,6 +124,11 @@ export function refusal(name: Refusal): GrpcError {
 export function toGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
   if (isStoreError(error)) {
+    if ('appliedBranch' in error.details) {
+      // gRPC's own words for a response that it cannot send. Clients retry no such call.
+      const text = `grpc: trying to send message larger than max. ${error.message}`;
+      return new GrpcError('resourceExhausted', text);
+    }
     const known = refusal(refusalOf(error));
     // etcd would accept this request, so its text alone would leave an operator guessing.
     const { obstacle } = error.details;

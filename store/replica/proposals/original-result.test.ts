@@ -3,10 +3,15 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { SeededRandom, type Random } from '../../../base/ports/random';
+import type { CommandResult } from '../../command';
 import type { StoreError } from '../../errors';
+import { failureOf } from '../../etcd/client/failure';
+import { toGrpcError } from '../../etcd/refusals';
 import type { Compare, Operation, Revision, Txn } from '../../kv';
+import { Bench, put as putCommand } from '../../state/test-support';
 import { World } from '../../test-support/wire-world';
 import type { WriteAttempt } from '../../write-id';
+import { originalResult } from './original-result';
 
 const LEASE = '00000000000000aa';
 
@@ -184,4 +189,26 @@ t.test('a sequence that is reused for another kind of write is rejected', async 
     await world.run(original!(first));
     await t.rejects(world.run(other!(repeat)), { code: 'STORE_INVALID' });
   }
+});
+
+t.test('a write whose result has outgrown the limit says that it took effect', async (t) => {
+  const bench = await Bench.open();
+  for (const key of ['big1', 'big2', 'big3']) await bench.one(putCommand(key, 'v'.repeat(2 ** 20)));
+  const range = { start: utf8('big'), end: utf8('bih') };
+  const reads = Array<Operation>(100).fill({
+    kind: 'range',
+    range,
+    revision: 0,
+    limit: 0,
+  } as Operation);
+  const exists = { range: { key: utf8('x') }, operator: 'greater', target: 'version', number: 0 };
+  const txn = { compare: [exists as Compare], success: [], failure: [put('x', 'y'), ...reads] };
+  const body = { kind: 'txn', txn } as const;
+  const { outcome } = (await bench.one(body)) as CommandResult & { kind: 'repeat' };
+  const error = await originalResult(body, outcome, bench.store).catch((it: unknown) => it);
+  const message = /took effect with its failure branch.* at revision 4$/;
+  const details = { appliedBranch: 'failure', previousRevision: 4 };
+  t.match(error, { code: 'STORE_ANSWER_TOO_LARGE', retriable: false, message, details });
+  t.equal(bench.store.revision(), 5);
+  t.match(failureOf(toGrpcError(error)), { code: 'STORE_ANSWER_TOO_LARGE', message });
 });

@@ -4,7 +4,7 @@
  */
 import { hasCode } from '../../../base/error';
 import { sessionExpired, type CommandBody, type CommandResult } from '../../command';
-import { storeError } from '../../errors';
+import { storeError, type StoreError } from '../../errors';
 import type { OperationResult, Revision, Txn, TxnResult } from '../../kv';
 import type { WriteOutcome } from '../../mvcc';
 import { evaluateTxnAt, type HistoricalState } from '../../state';
@@ -53,7 +53,23 @@ async function reevaluate(
   try {
     return await evaluateTxnAt(txn, revision, state);
   } catch (error) {
+    if (hasCode(error, 'STORE_ANSWER_TOO_LARGE')) throw await tookEffect(txn, revision, state);
     if (!hasCode(error, 'STORE_COMPACTED')) throw error;
     throw sessionExpired(`it was evaluated at revision ${revision}, which has been compacted`);
   }
+}
+
+/** Says what the write did, and where its caller can read the result in pages. */
+async function tookEffect(
+  { compare }: Txn,
+  revision: Revision,
+  state: HistoricalState,
+): Promise<StoreError> {
+  const { succeeded } = await reevaluate({ compare, success: [], failure: [] }, revision, state);
+  const branch = succeeded ? 'success' : 'failure';
+  const message =
+    `The transaction took effect with its ${branch} branch, but its result is too large to ` +
+    `return. Do not repeat it. Read the values from before it at revision ${revision}`;
+  const details = { appliedBranch: branch, previousRevision: revision };
+  return storeError('STORE_ANSWER_TOO_LARGE', message, { details });
 }
