@@ -4,10 +4,11 @@
  *
  *   own certificate replaced   the owner redials before servers stop trusting the old one
  *   server's CA removed        the owner redials, and the link is closed after a grace period
+ *   server's own expired       the same, since the server may have a renewed certificate
  */
 import type { TLSSocket } from 'node:tls';
 import type { Link, LinkHandler } from '../ports/network';
-import { certificatesIn, leadsTo, peerChainOf, type PeerChain } from '../tls';
+import { certificatesIn, leadsTo, onCertificateExpiry, peerChainOf, type PeerChain } from '../tls';
 import type { TlsIdentity } from './https-server';
 import { CLOSE } from './ws-link';
 
@@ -34,6 +35,9 @@ export class DialledLinks {
     this.#links.set(link, { ...dialled, chain: peerChainOf(socket) });
     // The certificates may have changed during the handshake.
     if ((this.#replaced ?? identity) !== identity) queueMicrotask(() => this.#check(link));
+    onCertificateExpiry(socket, () => {
+      queueMicrotask(() => this.#retire(link, "the server's certificate has expired"));
+    });
   }
 
   delete(link: Closable): void {
@@ -52,10 +56,12 @@ export class DialledLinks {
     const isTrusted =
       authority === dialled.identity.authority ||
       leadsTo(dialled.chain, certificatesIn(authority ?? ''), Date.now());
-    if (!isTrusted) {
-      const close = (): void => link.close(CLOSE.refused, "the server's CA is no longer trusted");
-      setTimeout(close, GRACE_MS).unref();
-    }
-    if (!isTrusted || certificate !== dialled.identity.certificate) dialled.handler.onStale?.();
+    if (!isTrusted) this.#retire(link, "the server's CA is no longer trusted");
+    else if (certificate !== dialled.identity.certificate) dialled.handler.onStale?.();
+  }
+
+  #retire(link: Closable, reason: string): void {
+    setTimeout(() => link.close(CLOSE.refused, reason), GRACE_MS).unref();
+    this.#links.get(link)?.handler.onStale?.();
   }
 }

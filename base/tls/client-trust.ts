@@ -1,10 +1,11 @@
 /**
- * Closes a TLS server's connections when the CA of their client certificate is no longer trusted.
+ * Closes a TLS server's connections when their client certificate expires, or its CA is removed.
  * TLS verifies a certificate only in the handshake, and a connection can stay open for months.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
+import { onCertificateExpiry } from './connection-expiry';
 import { leadsTo, peerChainOf } from './peer-chain';
 import { certificatesIn } from './trust-anchors';
 
@@ -31,6 +32,7 @@ export class ClientTrust {
       // Connections to a Unix socket have no address that would tell them apart.
       const mayPredate = socket.remoteAddress === undefined && this.#anchors.length > 0;
       if (this.#predating.delete(keyOf(socket)) || mayPredate) this.#verify(socket);
+      onCertificateExpiry(socket, () => socket.destroy());
     });
   }
 

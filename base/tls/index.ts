@@ -2,6 +2,7 @@
 export { certifiedNamesOf, type CertifiedNames } from './certified-names';
 export { openSslSuitesOf } from './cipher-suites';
 export { ClientTrust } from './client-trust';
+export { onCertificateExpiry } from './connection-expiry';
 export { nextExpiryMs, withoutExpired } from './expiry';
 export { chainOf, leadsTo, peerChainOf, type PeerChain } from './peer-chain';
 export { certificatesIn, trustAnchors } from './trust-anchors';

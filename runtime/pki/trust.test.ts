@@ -277,6 +277,47 @@ t.test('a CA that expires is no longer trusted, on new and on open connections',
   for (const check of afterwards) await check();
 });
 
+t.test('a connection ends when its own certificate expires, at either end', async (t) => {
+  const lasting = await leaf(ours);
+  const { target } = await apiPort(t, ours.certificate);
+  const { address, port } = await replicaPort(t, lasting, ours.certificate);
+  const notAfter = new Date(Date.now() + 3_600_000);
+  const brief = await testCertificate('CN=brief', { issuer: ours, notAfter });
+  const briefServer = await replicaPort(t, brief, ours.certificate);
+  const timers = t.capture(globalThis, 'setTimeout', setTimeout);
+  const sessions = [];
+  for (const pair of [brief, lasting]) {
+    const session = await session2(target, tlsOf(pair));
+    t.teardown(() => destroyLater(session));
+    t.equal((await open2(session, '/')).headers[':status'], 200);
+    sessions.push(session);
+  }
+  const options = { ...tlsOf(brief), host: '127.0.0.1', port, ca: pemOf(ours, root) };
+  const etcd = connect({ ...options, ALPNProtocols: ['h2'] }).on('error', nothing);
+  await once(etcd, 'data');
+  const link = dial(network(brief, ours.certificate), address);
+  const kept = dial(network(lasting, ours.certificate), address);
+  const dialled = dial(network(lasting, ours.certificate), briefServer.address);
+  t.same(await Promise.all([link.isOpen, kept.isOpen, dialled.isOpen]), [true, true, true]);
+
+  const fire = (delayMs: number): void => {
+    for (const { args } of timers()) if (args[1] === delayMs) (args[0] as () => void)();
+  };
+  fire(60_000);
+  t.equal((await open2(sessions[0]!, '/')).headers[':status'], 200, 'not before');
+  const ends = [closed(sessions[0]!), closed(etcd), link.ended];
+  const { now } = Date;
+  Date.now = () => now() + 2 * 3_600_000;
+  t.teardown(() => void (Date.now = now));
+  fire(60_000);
+  await Promise.all(ends);
+  t.same(dialled.events, ['stale']);
+  fire(5_000);
+  t.match(await dialled.ended, /certificate has expired/);
+  t.same(kept.events, []);
+  t.equal((await open2(sessions[1]!, '/')).headers[':status'], 200);
+});
+
 t.test("removing its server's CA ends the open connection of the etcd client", async (t) => {
   const server = createSecureServer(tlsOf(await leaf(ours))).listen(0, '127.0.0.1');
   server.on('stream', (stream) => stream.on('error', nothing).respond());
