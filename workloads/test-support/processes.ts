@@ -15,6 +15,7 @@ import {
   type VolumeFile,
 } from '../pod-runtime';
 import { startPodSimulation, type PodSimulation } from './pods';
+import type { SimulationOptions } from '.';
 
 /** A container that runs as a process. */
 export const OPERATOR: Container = { name: 'manager', image: 'local/operator:1' };
@@ -133,6 +134,7 @@ export interface ProcessSimulation extends PodSimulation {
 export async function startProcessSimulation(
   t: Parameters<typeof startPodSimulation>[0],
   level: PodRuntime['level'] = 'isolated',
+  more: SimulationOptions['server'] = {},
 ): Promise<ProcessSimulation> {
   const runtime = new FakeRuntime(level);
   const controllers = [
@@ -146,7 +148,8 @@ export async function startProcessSimulation(
   const workloads = simulatedWorkloads({ controllers, runtime });
   const clusterClock = new YieldingClock();
   const authorities = { serving: 'the CA' };
-  const sim = await startPodSimulation(t, { server: { workloads, clusterClock, authorities } });
+  const server = { workloads, clusterClock, authorities, ...more };
+  const sim = await startPodSimulation(t, { server });
   return {
     ...sim,
     runtime,

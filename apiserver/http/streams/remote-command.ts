@@ -27,6 +27,8 @@ export function wantedStreams({ stdin, stdout, stderr, tty }: JsonObject): reado
   return NAMES.filter((_, index) => flags[index] === true);
 }
 
+const ENDED = 'the server is stopping, or the token is no longer valid';
+
 /** `run` resolves with the exit code. */
 export function remoteCommand(
   options: JsonObject,
@@ -48,7 +50,7 @@ export function remoteCommand(
       : Promise.reject(new Error('timed out waiting for client to create streams'));
     // Clients take an end without a status for a success.
     const status = await abortable(running, signal).then(exitStatus, (cause: unknown) => {
-      const message = signal.aborted ? 'the server is stopping' : (cause as Error).message;
+      const message = signal.aborted ? ENDED : (cause as Error).message;
       return internalError(message).status;
     });
     // The command may still be reading what a client sent before it left.

@@ -9,6 +9,8 @@ import t, { type Test } from 'tap';
 import { WebSocket } from 'ws';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { createAuthority, issueCertificate } from '../../../base/node';
+import { AS_ROOT, relayAsStranger } from '../../../base/node/same-user/test-support';
+import { nullLogger } from '../../../base/ports/logger';
 import { RELEASE_NUMBER } from '../../../base/releases';
 import { encodeHello, PROTOCOL_VERSIONS } from '../../../raft/transport/codec';
 import { memberIdOf } from '../../data-dir/data-directory';
@@ -258,4 +260,23 @@ t.test('apply gets the index of the entry', async (t) => {
   const before = await node.read(() => node.status().appliedIndex);
   const index = await node.propose(0);
   t.ok(index > before && index <= node.status().appliedIndex);
+});
+
+t.test('a node admits another user only with insecurePlaintext', AS_ROOT, async (t) => {
+  const { members, start } = await setUp(t, ['a']);
+  const relay = await relayAsStranger(t, members['a']!);
+  const insecure = { insecurePlaintext: true };
+  const dial = () =>
+    new Promise<string>((resolve) => {
+      const link = createNetwork(insecure).dial(relay, 'raft', {
+        onOpen: () => link.send(Buffer.from('no hello')),
+        onFrame: () => undefined,
+        onClose: ({ message }) => resolve(message),
+      });
+    });
+  const guarded = await start('a', { logger: nullLogger });
+  t.match(await dial(), /only uid 0, not uid 4321: .*"insecurePlaintext"/);
+  await guarded.stop();
+  await start('a', { ...insecure, bootstrap: false, logger: nullLogger });
+  t.match(await dial(), /checksum/, 'the frame gets as far as the handshake');
 });
