@@ -44,6 +44,8 @@ export interface MemberList {
   readonly lastIndex: number;
   /** Sorted by ID. */
   readonly members: readonly MemberInfo[];
+  /** Present once an administrator has removed a member that was known by a certificate. */
+  readonly hasWithdrawals?: boolean;
 }
 
 /** The identity and address of a member to add. */

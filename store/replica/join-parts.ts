@@ -37,6 +37,7 @@ import { forgetStarts } from './recovery/unproven-starts';
 import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
 import { logEraser, otherCopiesFinder } from './maintenance/other-copies';
 import { guardedNetwork } from './withdrawal/guarded-network';
+import { HealingOutsiders } from './withdrawal/outsiders';
 import { Withdrawals } from './withdrawal/withdrawals';
 import { LoadMonitor } from '../load/load-monitor';
 
@@ -104,8 +105,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const applier = new Applier(state);
   const { promise: removed, resolve: leave } = deferred();
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
+  const namesMembers = config.isMutuallyAuthenticated === true;
   const withdrawals =
-    config.isMutuallyAuthenticated === true
+    namesMembers || config.hasCertifiedPeers === true
       ? new Withdrawals({
           clock,
           logger,
@@ -113,9 +115,18 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
           changeAuth: (it) => assembled.store.changeAuth(it),
         })
       : undefined;
-  const network = withdrawals
-    ? guardedNetwork(options.network, withdrawals, clock)
-    : options.network;
+  // Only a certificate that names its member can be withdrawn.
+  const withdrawn = namesMembers ? withdrawals : undefined;
+  const network = withdrawn ? guardedNetwork(options.network, withdrawn, clock) : options.network;
+  const outsiders =
+    withdrawals === undefined || namesMembers
+      ? undefined
+      : new HealingOutsiders({
+          withdrawals,
+          membership: () => assembled.store.membership,
+          table: () => state.current.members(),
+          roles: () => state.current.auth().roles.keys(),
+        });
   const spread = new AuthSpread({
     options,
     state,
@@ -339,6 +350,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       keys &&
       knownMembers(options, transport, {
         keys,
+        outsiders,
         isBehindAuthentication: () => completeness.mayLackUsers(),
       }),
     logger,
@@ -371,7 +383,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     spread,
     hearing,
     network,
-    withdrawals,
+    withdrawals: withdrawn,
     load,
     health,
     link,

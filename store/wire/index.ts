@@ -18,7 +18,8 @@ export {
 export { askEndpoint, askMembers, askTicket, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type LeaderHealth } from './server/kv-server';
 export { ANY_ORIGIN, sharedTlsOrigin, type LinkOrigin, type OriginOf } from './server/link-origin';
-export type { KnownMembers } from './server/peer-access';
+export type { ServedMembership } from './server/member-calls';
+export { notAdded, type KnownMembers, type Outsiders } from './server/peer-access';
 export { Questions } from './client/questions';
 export { openRemoteSnapshot } from './client/remote-snapshot';
 export { RequestCounts, type RequestCount } from './server/request-counts';

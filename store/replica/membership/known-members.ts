@@ -9,7 +9,7 @@ const STATUS_TIMEOUT_MS = 3_000;
 export function knownMembers(
   { network, clock, config }: Pick<ReplicaOptions, 'network' | 'clock' | 'config'>,
   transport: PeerTransport,
-  own: Pick<KnownMembers, 'keys' | 'isBehindAuthentication'>,
+  own: Pick<KnownMembers, 'keys' | 'isBehindAuthentication' | 'outsiders'>,
 ): KnownMembers {
   return {
     ...own,

@@ -48,7 +48,8 @@ export interface ReplicaMembershipOptions {
   /** Transfers leadership to the member that Raft chooses. */
   readonly transfer: () => Promise<TransferResult>;
   /** Absent unless the members know each other by their certificates. */
-  readonly withdrawals?: Pick<Withdrawals, 'removing' | 'confirming' | 'cancel'> | undefined;
+  readonly withdrawals?:
+    Pick<Withdrawals, 'removing' | 'confirming' | 'cancel' | 'generation'> | undefined;
   /** Whether a Raft link to the member is open. */
   readonly isConnected: (memberId: string) => boolean;
   readonly isStrictReconfigOn: boolean;
@@ -176,7 +177,15 @@ export class ReplicaMembership implements Membership {
       };
     });
     members.sort((a, b) => (a.memberId < b.memberId ? -1 : 1));
-    return { memberId, leaderId, term, lastIndex, members };
+    const hasWithdrawals = (this.#options.withdrawals?.generation ?? 0) > 0;
+    return {
+      memberId,
+      leaderId,
+      term,
+      lastIndex,
+      members,
+      ...(hasWithdrawals && { hasWithdrawals }),
+    };
   }
 
   /** Commands find a member by its name, so an announced name counts only if no other has it. */

@@ -52,11 +52,18 @@ export class Withdrawals {
     const members = current.members();
     if (this.#seen?.[0] === auth && this.#seen[1] === members) return;
     this.#seen = [auth, members];
-    const isRemoved = (id: string): boolean => this.isRemoved(id) && !this.#unconfirmed.has(id);
-    this.#marks = marksOf(auth.roles.keys(), isRemoved);
+    // A restore keeps the roles, but gives all members new IDs and forgets the removed ones.
+    const isGone = (id: string): boolean => !members.members.has(id) && !this.#unconfirmed.has(id);
+    this.#marks = marksOf(auth.roles.keys(), isGone);
     for (const [close, shown] of [...this.#open]) {
       if (this.#rejects(shown) && this.#open.delete(close)) close();
     }
+  }
+
+  /** 0 until an administrator has removed a member. It rises with each such removal. */
+  get generation(): number {
+    this.update();
+    return this.#marks.size;
   }
 
   isRemoved(memberId: string): boolean {
@@ -68,7 +75,7 @@ export class Withdrawals {
     const role = this.#recordFor(memberId);
     if (role === undefined) return remove();
     const { roles } = this.#parts.state.current.auth();
-    if (!roles.has(role)) await this.#change({ kind: 'roleAdd', role });
+    if (!roles.has(role)) await this.change({ kind: 'roleAdd', role });
     try {
       return await this.confirming(memberId, remove);
     } catch (error) {
@@ -81,7 +88,7 @@ export class Withdrawals {
   async cancel(memberId: string): Promise<void> {
     const role = this.isRemoved(memberId) ? undefined : this.#recordFor(memberId);
     if (role === undefined || !this.#parts.state.current.auth().roles.has(role)) return;
-    await this.#change({ kind: 'roleDelete', role });
+    await this.change({ kind: 'roleDelete', role });
   }
 
   /** Runs `remove`, and keeps the member's connections until its caller has the result. */
@@ -110,7 +117,8 @@ export class Withdrawals {
     return recordOf({ memberId, name, earlierIds: earlier.map((each) => each.memberId) });
   }
 
-  async #change(change: AuthChange): Promise<void> {
+  /** Adds or deletes a role, unless that is done. */
+  async change(change: AuthChange): Promise<void> {
     try {
       await this.#parts.changeAuth(change);
     } catch (error) {

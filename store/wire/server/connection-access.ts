@@ -6,7 +6,7 @@
 import { hasCode } from '../../../base/error';
 import type { Credentials } from '../../../base/ports/credentials';
 import { authRefused } from '../../auth';
-import { storeError, type StoreError } from '../../errors';
+import type { StoreError } from '../../errors';
 import type { MemberList } from '../../membership';
 import type { WriteAttempt } from '../../write-id';
 import { byCertificate, type CertificateRule, type Identified } from '../access/identity';
@@ -15,7 +15,13 @@ import type { Passwords } from '../access/passwords';
 import { UserStore } from '../access/user-store';
 import type { ClientBody, Login, ServerBody } from '../messages';
 import type { LinkOrigin } from './link-origin';
-import { PeerAccess, type KnownMembers } from './peer-access';
+import {
+  notAdded,
+  notConnected,
+  PeerAccess,
+  type KnownMembers,
+  type Outsiders,
+} from './peer-access';
 import type { SnapshotSource } from './served-snapshot';
 import { gapError, gapRefusal, type StateGate } from './state-gate';
 import type { ServedStore } from './watch-source';
@@ -103,10 +109,13 @@ export class ConnectionAccess {
   snapshotsFor(body: ClientBody): SnapshotSource {
     const store = this.storeFor(body);
     const lacksUsers = this.#lacksUsers();
-    if (store === this.#store || !(this.#store.auth().isEnabled || lacksUsers)) return store;
+    const isRestricted = this.#peer.isRestricted();
+    const isOpen = store === this.#store || !(this.#store.auth().isEnabled || lacksUsers);
+    if (isOpen && !isRestricted) return store;
     return {
       openSnapshot: async (request) => {
         if (await this.#peer.isRebuilder(body)) return this.#store.openSnapshot(request);
+        if (isRestricted) throw notAdded();
         if (!lacksUsers) return store.openSnapshot(request);
         // A snapshot has the log IDs, so the member must catch up to know who may have it.
         return store.openSnapshot({ ...request, serializable: false }).catch((error: unknown) => {
@@ -115,6 +124,11 @@ export class ConnectionAccess {
         });
       },
     };
+  }
+
+  /** What adds and removes members for this caller, if not its store. */
+  outsiders(): Outsiders | undefined {
+    return this.#peer.outsiders();
   }
 
   /** Needs no quorum, unless this member has yet to learn of the users. */
@@ -146,12 +160,14 @@ export class ConnectionAccess {
    * yet, since a denial would reach its client.
    */
   postponement(body: ClientBody): StoreError | undefined {
+    const restriction = this.#peer.restrictionOf(body);
+    if (restriction !== undefined) return restriction;
     const gap = this.#gate?.gap();
     if (gap !== undefined && !this.#peer.admits(body)) {
       return gapRefusal(gap, body, this.user === undefined);
     }
     if (!this.#peer.isUndecided(body) || !this.#store.auth().isEnabled) return undefined;
-    return storeError('RAFT_NO_LEADER', 'Request rejected: the caller is no connected member');
+    return notConnected();
   }
 
   /** Turns the session token that a client sends into the stored one. */

@@ -1,7 +1,7 @@
 /** The requests about members, as calls of the store. */
 import type { MemberList, Membership } from '../../membership';
 import type { ClientBody } from '../messages';
-import type { LinkOrigin } from './link-origin';
+import type { ServerContext } from './server-context';
 
 /** A request that lists or changes the members. */
 export type MemberBody = Extract<ClientBody, { readonly kind: keyof Membership }>;
@@ -16,15 +16,17 @@ export interface ServedMembership extends Membership {
 export function callMembership(
   membership: ServedMembership,
   body: Exclude<MemberBody, { readonly kind: 'memberList' }>,
-  { peerNames }: LinkOrigin,
+  { origin, access }: Pick<ServerContext, 'origin' | 'access'>,
 ): Promise<MemberList> {
+  const outsiders = access.outsiders();
   switch (body.kind) {
     case 'memberAdd':
-      return membership.memberAdd(body);
+      return (outsiders ?? membership).memberAdd(body);
     case 'memberPromote':
       return membership.memberPromote(body.memberId);
     case 'memberRemove':
-      return membership.memberRemove(body.memberId, peerNames);
+      if (outsiders !== undefined) return outsiders.memberRemove(body.memberId);
+      return membership.memberRemove(body.memberId, origin.peerNames);
     case 'memberMove':
       return membership.memberMove(body.memberId, body.address);
   }

@@ -1,15 +1,26 @@
 /**
  * Tells a member's calls from those of any other program that reaches the same port (S51). A
  * member proves itself by its certificate, or else by a signed login. The exceptions are for
- * members that can do neither: those that join, or rebuild their state.
+ * members that can do neither: those that join, or rebuild their state. On a peer port of its own, a
+ * certificate is proof only until an administrator has removed a member, which keeps its own (S89).
  */
+import { storeError, type StoreError } from '../../errors';
+import type { Membership } from '../../membership';
 import { MEMBER_LOGIN, type MemberKeys } from '../access/member-keys';
 import type { ClientBody, Login } from '../messages';
 import { isPeerCall, type LinkOrigin } from './link-origin';
 
+/** Serves the programs that have a peer certificate, but are no running members. */
+export interface Outsiders extends Pick<Membership, 'memberAdd' | 'memberRemove'> {
+  /** Whether they may do nothing but heal a member, or rebuild its state. */
+  readonly areRestricted: boolean;
+}
+
 /** What a server knows of the other members. */
 export interface KnownMembers {
   readonly keys: MemberKeys;
+  /** Absent unless peers have a port of their own, which demands a certificate. */
+  readonly outsiders?: Outsiders | undefined;
   /** Whether there may be an `auth enable` that this member has yet to apply. */
   readonly isBehindAuthentication: () => boolean;
   /**
@@ -21,6 +32,20 @@ export interface KnownMembers {
 
 /** What a member without data asks. etcd's peer port lists the members for any caller too. */
 const DISCOVERY: readonly ClientBody['kind'][] = ['status', 'memberList', 'currentRevision'];
+
+/** The refusal of an outsider. */
+export function notAdded(): StoreError {
+  return storeError(
+    'STORE_MEMBER_REFUSED',
+    'Request rejected: a member has been removed from this cluster, so a peer certificate alone ' +
+      'no longer admits one. Add this member with etcdctl member add',
+  );
+}
+
+/** Makes a caller retry that claims to be a member. */
+export function notConnected(): StoreError {
+  return storeError('RAFT_NO_LEADER', 'Request rejected: the caller is no connected member');
+}
 
 /** What one connection may do as a member. */
 export class PeerAccess {
@@ -61,8 +86,32 @@ export class PeerAccess {
     return (await this.#members?.isRebuilder(this.#login.password)) === true;
   }
 
+  /** Whether the caller has nothing but a peer certificate, and that is no longer enough. */
+  isRestricted(): boolean {
+    if (this.#origin.mayBeClient) return false;
+    return this.#members?.outsiders?.areRestricted === true && !this.#hasSigned();
+  }
+
+  /** Why a restricted caller gets no further. A snapshot is judged when it is opened. */
+  restrictionOf(body: ClientBody): StoreError | undefined {
+    if (!this.isRestricted() || DISCOVERY.includes(body.kind)) return undefined;
+    if (body.kind === 'openSnapshot' || body.kind === 'readSnapshot') return undefined;
+    // Its handshake may be still to come.
+    if (this.#login?.isMember === true) return notConnected();
+    return body.kind === 'memberAdd' || body.kind === 'memberRemove' ? undefined : notAdded();
+  }
+
+  /** What serves the caller's changes, if it may be healing. A member's come with a login. */
+  outsiders(): Outsiders | undefined {
+    if (this.#origin.mayBeClient || this.#login?.isMember === true) return undefined;
+    return this.#members?.outsiders;
+  }
+
   #isMember(): boolean {
-    if (this.#origin.isCertifiedPeer === true) return true;
+    return this.#origin.isCertifiedPeer === true || this.#hasSigned();
+  }
+
+  #hasSigned(): boolean {
     if (this.#members === undefined || this.#login?.isMember !== true) return false;
     const { keys } = this.#members;
     const { password } = this.#login;

@@ -305,7 +305,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'memberPromote':
       case 'memberRemove':
       case 'memberMove':
-        return callMembership(store.membership, body, origin).then((list) => this.#members(list));
+        return callMembership(store.membership, body, this.#context).then((it) =>
+          this.#members(it),
+        );
       case 'keepAliveLease':
       case 'leaseTimeToLive':
       case 'leaseList':
