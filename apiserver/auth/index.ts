@@ -36,7 +36,11 @@ export {
   serviceAccountGroups,
   serviceAccountUser,
 } from './service-account-name';
-export { ServiceAccountTokens, type ServiceAccountTokensOptions } from './service-account-tokens';
+export {
+  ServiceAccountTokens,
+  type ServiceAccountTokensOptions,
+  type TokenLedger,
+} from './service-account-tokens';
 export { API_SERVER_USER, WELL_KNOWN, type UserInfo } from './user';
 export { X509Authenticator } from './x509';
 export { parseTokenFile } from './token-file';

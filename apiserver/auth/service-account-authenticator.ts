@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../../base/ports/clock';
 import type { ApiRequest } from '../machinery/api-handler';
+import { textAt } from '../machinery/fields';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { parseTimestamp } from '../machinery/time';
 import type { Storage } from '../storage';
@@ -26,11 +27,17 @@ const REMEMBERED_MAX = 4_096;
 /** Allows for clock skew between API servers, as in Kubernetes. */
 const LEEWAY_SECONDS = 60;
 
+const NOT_ISSUED =
+  'service account token is not on record, so a removed machine may have signed it: ' +
+  'request a new token';
+
 /** Recognises the tokens of one issuer. */
 export class ServiceAccountAuthenticator implements Authenticator {
   readonly #options: ServiceAccountAuthenticatorOptions;
   /** Verified tokens, least recently used first. */
   readonly #remembered = new Map<string, TokenClaims>();
+  /** Those of them that the ledger has admitted. */
+  readonly #issued = new WeakSet<TokenClaims>();
   /** The generation of the keys that verified the cached tokens. */
   #generation = 0;
 
@@ -44,12 +51,19 @@ export class ServiceAccountAuthenticator implements Authenticator {
   ): Promise<AuthenticationResult> {
     const token = bearerToken(request);
     const claims = token === undefined ? undefined : await this.#claimsOf(token);
-    if (claims === undefined) return { kind: 'notMine' };
+    if (token === undefined || claims === undefined) return { kind: 'notMine' };
     const shared = audiences.filter((audience) => claims.aud.includes(audience));
     const reason =
       this.#timeProblem(claims) ??
       (shared.length === 0 ? audienceProblem(claims, audiences) : await this.#whatIsGone(claims));
     if (reason !== undefined) return { kind: 'rejected', reason };
+    const { ledger } = this.#options.tokens;
+    if (ledger !== undefined && !this.#issued.has(claims)) {
+      const isIssued =
+        (await this.#isInItsSecret(token, claims)) || (await ledger.admits(token, claims.exp));
+      if (!isIssued) return { kind: 'rejected', reason: NOT_ISSUED };
+      this.#issued.add(claims);
+    }
     const expiresMs = (claims.exp + LEEWAY_SECONDS + 1) * 1000;
     return { kind: 'user', user: userOf(claims), audiences: shared, expiresMs };
   }
@@ -90,6 +104,15 @@ export class ServiceAccountAuthenticator implements Authenticator {
       // A pod token's node is informational. Only a token bound to the node itself needs it.
       (node === undefined || pod !== undefined || (await this.#exists('nodes', '', node)));
     return isBound ? undefined : 'service account token has been invalidated';
+  }
+
+  /** A token Secret is its token's record, however long ago that was issued. */
+  async #isInItsSecret(token: string, claims: TokenClaims): Promise<boolean> {
+    const { namespace, secret } = claims['kubernetes.io'];
+    if (secret === undefined) return false;
+    const storage = this.#options.storageOf({ group: '', resource: 'secrets' });
+    const found = await storage.get(`${namespace}/${secret.name}`, { kind: 'any' });
+    return textAt(found?.object, 'data', 'token') === Buffer.from(token).toString('base64');
   }
 
   async #exists(resource: string, namespace: string, ref: TokenReference): Promise<boolean> {

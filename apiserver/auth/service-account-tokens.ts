@@ -54,6 +54,13 @@ export interface ServiceAccountTokensOptions {
   readonly acceptedKeys: readonly string[];
 }
 
+/** Knows which tokens were issued, where a signature is no proof because the key is shared. */
+export interface TokenLedger {
+  record(token: string, expirySeconds: number): Promise<void>;
+  /** Once true for a token, it stays true. */
+  admits(token: string, expirySeconds: number): Promise<boolean>;
+}
+
 /** `parseKeys` checks the keys, since the message of a rule would show them. */
 const OPTION_RULES: Record<keyof ServiceAccountTokensOptions, Rule> = {
   issuer: required(STRING),
@@ -85,6 +92,8 @@ export class ServiceAccountTokens {
   readonly issuer: string;
   /** The audiences of tokens for this API. */
   readonly audiences: readonly string[];
+  /** @internal */
+  ledger: TokenLedger | undefined;
   readonly #issuers: readonly string[];
   #keys: Keys;
   #generation = 0;
@@ -113,11 +122,13 @@ export class ServiceAccountTokens {
     return (token) => removed.includes(keyIdOf(token));
   }
 
-  sign(claims: TokenClaims): Promise<string> {
+  async sign(claims: TokenClaims): Promise<string> {
     const { algorithm: alg, kid } = this.#keys.signer;
-    return new CompactSign(encodeJson(claims))
+    const token = await new CompactSign(encodeJson(claims))
       .setProtectedHeader({ alg, kid })
       .sign(this.#keys.signingKey);
+    await this.ledger?.record(token, claims.exp);
+    return token;
   }
 
   /** The claims if an accepted key signed the token, even if it has expired; else undefined. */

@@ -1,7 +1,9 @@
 /** Where an API server keeps its objects: with our replicas, or in an etcd. */
+import type { TokenLedger } from '../../apiserver/auth';
 import type { MemberSource } from '../../apiserver/control';
 import type { Kv } from '../../store';
 import { createKvClient } from '../../store/wire';
+import { dataPaths, readClusterFile } from '../data-dir/data-directory';
 import { checkEtcdAccess } from '../etcd/check-access';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
 import type { StoreOptions } from '../options';
@@ -9,11 +11,14 @@ import type { CertificateLoader } from '../pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { openStoreAccess } from '../client/store-access';
 import { etcdMembers, replicaMembers } from './store-members';
+import { storeLedger } from './token-ledger';
 
 /** An API server's open connection to its storage. */
 export interface ApiStorage {
   readonly kv: Kv;
   readonly members: MemberSource;
+  /** On a machine that shares its signing key with others. */
+  readonly ledger?: TokenLedger | undefined;
   /** Rejects if the storage does not accept this server's credentials. */
   checkAccess?(): Promise<void>;
   close(): void;
@@ -59,7 +64,15 @@ function replicas(
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     logger,
   });
-  return { kv, members: replicaMembers({ network, clock }, endpoints), close: () => kv.close() };
+  const isMachine =
+    options.endpoints === undefined &&
+    readClusterFile(dataPaths(options.dataDir))?.machines !== undefined;
+  return {
+    kv,
+    members: replicaMembers({ network, clock }, endpoints),
+    ledger: isMachine ? storeLedger(kv, clock) : undefined,
+    close: () => kv.close(),
+  };
 }
 
 function etcd(

@@ -41,6 +41,7 @@ async function assemble(
   const isBusy = (): boolean => scheduler?.hasWaitingRequests === true;
   const storage = openApiStorage(options, context, certificates, isBusy);
   defer(() => storage.close());
+  keys.tokens.ledger = storage.ledger;
   const serving = loadServing(options, certificates);
   let isAttached = false;
   const loadedFiles: ControlRoute = {
