@@ -9,8 +9,10 @@ export type {
   RaftMember,
   RaftMemberStatus,
   RaftStateMachine,
+  SalvagedState,
 } from '../raft/embedded';
 export type { RaftLogger, StartRaftNodeOptions } from './library/raft/options';
+export { salvageRaftState, type SalvageRaftStateOptions } from './library/raft/salvage-raft-state';
 export { startRaftNode } from './library/raft/start-raft-node';
 
 export type { Cancel, Clock } from '../base/ports/clock';

@@ -10,7 +10,7 @@ import {
   ServiceAccountTokens,
   standardPlugins,
 } from '../runtime/api-entry';
-import { createNetwork, startRaftNode } from '../runtime/raft-entry';
+import { createNetwork, salvageRaftState, startRaftNode } from '../runtime/raft-entry';
 import { connectStore, NO_ID, openStore, restoreStore, storeError } from '../runtime/store-entry';
 
 /** The name of one option, and a call that is valid apart from the options that it is given. */
@@ -133,9 +133,11 @@ t.test('keelson/raft', async (t) => {
     snapshot: () => applied,
     restore: () => undefined,
   };
+  const { directory, apply, restore } = options;
   await checkRows(t, [
     ['profile', (o) => startRaftNode(beside(options, o))],
     ['listen', (o) => createNetwork(o)],
+    ['logger', (o) => salvageRaftState(beside({ directory, apply, restore }, o))],
   ]);
   t.strictSame(readdirSync(options.directory), []);
   await using node = await startRaftNode(options);

@@ -48,6 +48,16 @@ export interface RaftMemberStatus {
   readonly members: readonly MemberStatus[];
 }
 
+/** How far a salvaged log went. The highest `term`, and then `index`, marks the best member. */
+export interface SalvagedState {
+  /** The term of the log's last entry. */
+  readonly term: number;
+  /** The index of that entry. */
+  readonly index: number;
+  /** The indexes of the commands for which `apply` threw. */
+  readonly failedIndexes: readonly number[];
+}
+
 export interface ProposeOptions {
   /**
    * Ends the wait. The call rejects with the signal's reason if nothing was written, and otherwise

@@ -7,20 +7,20 @@
 import { abortable } from '../../base/async/abortable';
 import { deferred } from '../../base/async/deferred';
 import { hasCode } from '../../base/error';
-import { delay } from '../../base/ports/clock';
+import { delay, type Cancel } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
 import { describeWithCauses } from '../../base/thrown';
-import type { Index } from '../core';
 import { raftError } from '../errors';
 import { isSplitError } from '../node/history-guard';
 import { saveRejection } from '../service/rejected-file';
 import type { WalIdentity } from '../wal';
 import type { MemberStatus, ProposeOptions, RaftMember, RaftMemberStatus } from './contract';
-import { decodeEntry, VALUE_BYTES_MAX } from './entry-codec';
+import { VALUE_BYTES_MAX } from './entry-codec';
 import { joinParts, stoppedError, type Parts } from './join-parts';
 import { transferAtLeader } from './leader-changes';
-import { openDirectory, REMEDY, type OpenDirectory } from './open-directory';
+import { LOST_MAJORITY_REMEDY, openDirectory, REMEDY, type OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
+import { commandsAfter } from './salvage';
 import { submit } from './submit';
 import { encodeValue } from './value-codec';
 
@@ -41,6 +41,8 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   readonly #held: Promise<unknown>[] = [];
   #listener: Listener | undefined;
   #founding: Promise<void> | undefined;
+  /** Set until the member has checked whether it was started without a quorum. */
+  #cancelQuorumCheck: Cancel | undefined;
   readonly #ending = deferred<Ending>();
   #state: 'running' | 'failed' | Ending = 'running';
 
@@ -155,13 +157,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   /** Whether its state may have changed since the cluster was founded. */
   hasData(): boolean {
     if (this.#parts.machine.durableAppliedIndex() > 0) return true;
-    const log = this.#log;
-    return log
-      .entries(log.firstIndex(), (log.lastIndex() + 1) as Index, Infinity)
-      .some(
-        ({ kind, data }) =>
-          kind === 'normal' && data.length > 0 && decodeEntry(data).kind === 'command',
-      );
+    return commandsAfter(this.#log, this.#log.firstIndex() - 1).length > 0;
   }
 
   /**
@@ -181,13 +177,32 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   }
 
   async #start(): Promise<void> {
-    const { network, members, name } = this.#options;
+    const { network, members, name, clock, settings } = this.#options;
     const { node, transport, founding } = this.#parts;
     this.#listener = await network.listen(members.get(name) ?? '', (link, protocol) =>
       transport.accept(link, protocol),
     );
     node.run(this.#abort.signal).catch(this.#ending.reject);
     this.#founding = founding.run(this.#abort.signal).catch(this.#ending.reject);
+    const timeoutMs = settings.electionTimeoutTicks * settings.tickMs;
+    this.#cancelQuorumCheck = clock.after(timeoutMs, () => this.#warnIfAlone());
+  }
+
+  /** A program that starts a survivor alone, to read its variables, would miss commands. */
+  #warnIfAlone(): void {
+    if (this.#cancelQuorumCheck === undefined) return;
+    this.#cancelQuorumCheck();
+    this.#cancelQuorumCheck = undefined;
+    const { node, machine } = this.#parts;
+    const voters = this.#members().filter(({ role }) => role === 'voter');
+    const reached = voters.filter(({ connectionError }) => connectionError === undefined);
+    if (node.leadership().leaderId !== undefined || 2 * reached.length > voters.length) return;
+    const commands = commandsAfter(this.#log, machine.applied().index).length;
+    if (commands === 0) return;
+    this.#options.logger.warn(
+      'no quorum is reachable, so the state lacks commands that may have been acknowledged',
+      { commands, hint: LOST_MAJORITY_REMEDY },
+    );
   }
 
   async #closeAfter(ending: Promise<Ending>): Promise<Ending> {
@@ -220,6 +235,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
 
   async #close(): Promise<void> {
     const { node, machine, proposals, reads, changes, peers, gate } = this.#parts;
+    this.#warnIfAlone();
     for (const part of [peers, changes, proposals, reads, gate]) part.stop();
     machine.snapshots.stop();
     this.#abort.abort();

@@ -5,7 +5,9 @@ export type {
   RaftMember,
   RaftMemberStatus,
   RaftStateMachine,
+  SalvagedState,
 } from './contract';
 export { EmbeddedMember } from './embedded-member';
 export type { EmbeddedOptions } from './options';
 export { REMEDY } from './open-directory';
+export { salvageState } from './salvage';

@@ -11,7 +11,7 @@ import type { Disk } from '../../base/ports/disk';
 import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
 import type { PeerAddress } from '../service';
-import { openWal, type Wal } from '../wal';
+import { openWal, readLogExtent, type Wal } from '../wal';
 import { openOrHealWal } from '../wal/heal';
 import { foundingTable } from './member-table';
 import type { EmbeddedOptions } from './options';
@@ -23,14 +23,21 @@ import {
 } from './snapshot-file';
 import { encodeState } from './state-codec';
 
-const WAL_DIRECTORY = 'wal';
+/** Relative to the member's directory. */
+export const WAL_DIRECTORY = 'wal';
 /** The marks of the founders' logs, one on each line. */
 const AGREED_LOGS_FILE = 'founders';
 const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp)$/;
 
+/** What to do about a cluster that will never have a quorum again. */
+export const LOST_MAJORITY_REMEDY =
+  'If no majority of the members has its data, call salvageRaftState with a directory that has: ' +
+  'see "A lost majority" in docs/store/raft.md';
+
 /** What to do about a member whose files are damaged or missing. */
-export const REMEDY =
-  'Replace the member: call removeMember on another one, then add a member with a new id';
+export const REMEDY: string =
+  'Replace the member: call removeMember on another one, then add a member with a new id. ' +
+  LOST_MAJORITY_REMEDY;
 
 export interface OpenDirectory {
   readonly wal: Wal;
@@ -76,26 +83,34 @@ async function readAgreedLogs(disk: Disk): Promise<LogMarks | undefined> {
 
 async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {
   const { disk } = options;
+  const names = await disk.list('');
+  if (await hasRun(options, names)) throw unusable(options, `its snapshot is missing. ${REMEDY}`);
   if (options.mustExist === true) {
     const reason = 'it holds no member, and "bootstrap" is false. Pass true to found a cluster';
     throw unusable(options, `${reason}. Otherwise the data is lost. ${REMEDY}`);
   }
-  const stranger = (await disk.list('')).find((name) => !BEFORE_FIRST_SNAPSHOT.test(name));
+  const stranger = names.find((name) => !BEFORE_FIRST_SNAPSHOT.test(name));
   if (stranger !== undefined) {
     throw unusable(options, `a new member needs an empty directory, but it has "${stranger}"`);
   }
   const snapshot = firstSnapshot(options);
   const wal = await openLog(options, undefined);
   try {
-    if ((wal.log.initialState().hardState?.term ?? 0) > 0) {
-      throw unusable(options, `its snapshot is missing. ${REMEDY}`);
-    }
     await disk.replaceFile(SNAPSHOT_FILE, encodeSnapshotFile(snapshot));
     return { wal, snapshot };
   } catch (error) {
     await wal.close();
     throw error;
   }
+}
+
+/** Whether a directory without a snapshot belongs to a member that may have voted. */
+async function hasRun(options: EmbeddedOptions, names: readonly string[]): Promise<boolean> {
+  if (names.includes(AGREED_LOGS_FILE)) return true;
+  if (!names.every((name) => BEFORE_FIRST_SNAPSHOT.test(name))) return false;
+  const memberId = options.idOf(options.name);
+  const extent = await readLogExtent({ ...options, directory: WAL_DIRECTORY, memberId });
+  return (extent?.term ?? 0) > 0;
 }
 
 function firstSnapshot(options: EmbeddedOptions): StoredSnapshot {
@@ -128,6 +143,9 @@ function openLog(options: EmbeddedOptions, snapshot: StoredSnapshot | undefined)
 }
 
 /** The error for a directory with which the member must not run. */
-export function unusable({ directory }: EmbeddedOptions, reason: string): RaftError {
+export function unusable(
+  { directory }: Pick<EmbeddedOptions, 'directory'>,
+  reason: string,
+): RaftError {
   return raftError('RAFT_DIRECTORY_UNUSABLE', `Cannot use the directory ${directory}: ${reason}`);
 }

@@ -236,7 +236,8 @@ function applyFailed(cause: unknown): RaftError {
   return raftError('RAFT_APPLY_FAILED', message, { cause });
 }
 
-function requireSynchronous(name: string, result: unknown): void {
+/** Throws if a function of the program has returned a promise. */
+export function requireSynchronous(name: string, result: unknown): void {
   if (!types.isPromise(result)) return;
   throw new TypeError(`${name}() must be synchronous, but returned a Promise`);
 }

@@ -3,7 +3,7 @@ import { assert } from '../../base/assert';
 import { utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { nullLogger } from '../../base/ports/logger';
-import { RAFT_UP, toMemberId } from '../core';
+import { RAFT_UP, toMemberId, type MemberId } from '../core';
 import { EmbeddedMember, type EmbeddedOptions, type RaftStateMachine } from '../embedded';
 import { SimDisk } from '../../base/test-support/simulator/sim-disk';
 import { SimNetwork } from '../../base/test-support/simulator/sim-network';
@@ -63,7 +63,7 @@ export class EmbeddedCluster {
       clusterId: '00000000000000c1',
       name,
       members: new Map([...founders, name].map((each) => [each, `${each}:1`])),
-      idOf: (each) => toMemberId(crc32(utf8(each)).toString(16).padStart(16, '0')),
+      idOf,
       isJoining: !founders.includes(name),
       settings: RAFT_UP,
       requestTimeoutMs: 3_000,
@@ -123,6 +123,11 @@ export class EmbeddedCluster {
     const rank = (name: string): number => Number(this.at(name).status().isLeader);
     return [...this.lives.keys()].sort((x, y) => rank(y) - rank(x)) as [string, string, string];
   }
+}
+
+/** The id of a member of these clusters. */
+export function idOf(name: string): MemberId {
+  return toMemberId(crc32(utf8(name)).toString(16).padStart(16, '0'));
 }
 
 function listMachine(state: EmbeddedLife['state'], rejects = 'bad'): RaftStateMachine {

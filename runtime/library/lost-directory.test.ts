@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { hasCode } from '../../base/error';
 import { nullLogger } from '../../base/ports/logger';
-import { startRaftNode } from '../raft-entry';
+import { salvageRaftState, startRaftNode } from '../raft-entry';
 import { openStore } from '../store-entry';
 import { freeMembers, memberOptions } from './store/test-support';
 
@@ -95,6 +95,35 @@ t.test('startRaftNode: a sole founder serves nothing if a peer dials it', async 
   await using withData = await start('a', 'a');
   t.equal(await withData.propose(1), 2, 'with data, it ignores a caller of another cluster');
   await caller.stop();
+});
+
+t.test('salvageRaftState gives a state that founds a new cluster', async (t) => {
+  const { root, all, start } = await setUp(t);
+  let count = 0;
+  const apply = (n: number) => (count += n);
+  const restore = (saved: number) => (count = saved);
+  const salvage = (id: string) => salvageRaftState({ directory: join(root, id), apply, restore });
+  await using a = await start('a', 'a', { profile: 'up' });
+  await a.propose(5);
+  await t.rejects(salvage('a'), unusable(/is locked/));
+  await t.rejects(salvage('typo'), unusable(/does not exist/));
+  t.notOk(existsSync(join(root, 'typo')));
+  await a.stop();
+  await salvage('a');
+  await using c = await startRaftNode({
+    id: 'c',
+    cluster: 'second',
+    members: { c: all['c']! },
+    directory: join(root, 'c'),
+    bootstrap: true,
+    profile: 'up',
+    apply,
+    restore,
+    snapshot: () => count,
+  });
+  await using b = await start('b', 'bc', { ...JOINER, cluster: 'second' });
+  await c.addMember('b', all['b']!);
+  t.equal(await b.propose(2), 7);
 });
 
 t.test('startRaftNode: two empty founders of three form no quorum', async (t) => {

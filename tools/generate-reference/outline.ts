@@ -48,6 +48,7 @@ export const OUTLINES: readonly Outline[] = [
       'startRaftNode',
       'StartRaftNodeOptions',
       'RaftMember',
+      'salvageRaftState',
       'isRaftError',
       'RAFT_ERRORS',
       'RAFT_LIMITS',

@@ -126,6 +126,8 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/wal/assess.ts',
   'raft/wal/heal.ts',
   'raft/wal/lineage-file.ts',
+  'raft/wal/recover.ts',
+  'raft/wal/remedy.ts',
   'store/wire/server/member-turns.ts',
 ];
 

@@ -115,7 +115,10 @@ async function openMember(
 }
 
 /** Creates and locks the directory. Resolves with the function that releases it. */
-async function takeDirectory(disk: RealDisk, directory: string): Promise<() => Promise<void>> {
+export async function takeDirectory(
+  disk: RealDisk,
+  directory: string,
+): Promise<() => Promise<void>> {
   await disk.makeDirectory('');
   const lock = await disk.lock('');
   if ('release' in lock) return () => disk.close().finally(() => lock.release());
