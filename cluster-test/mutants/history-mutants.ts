@@ -38,6 +38,13 @@ export const HISTORY_MUTANTS: readonly Mutant[] = [
     ``,
   ),
   mutant(
+    'a log that is too old to compare is replaced',
+    'R73',
+    'raft/node/history-guard.ts',
+    `!isBeyondRecall(own, heard.history)`,
+    `!isBeyondRecall(own, own)`,
+  ),
+  mutant(
     'a restart forgets the term starts',
     'R73',
     'raft/wal/wal.ts',

@@ -3,7 +3,7 @@ import t from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { RAFT_LIMITS } from '../limits';
 import { CoreNetwork, memberIds, memberWithLog } from '../test-support';
-import { findSplit, type History } from './history';
+import { findSplit, isBeyondRecall, type History } from './history';
 import { Lineage, type TermStart } from './lineage';
 import type { Position } from './position';
 import type { MemberId, Term } from './types';
@@ -64,6 +64,20 @@ t.test('R72 two summaries prove a split, or nothing', (t) => {
       else t.match(found ?? '', proof, name);
     }
   }
+  t.end();
+});
+
+t.test('R73 a commit is beyond recall only if too many terms have displaced its own', (t) => {
+  const terms = (from: number, to: number) =>
+    Array.from({ length: to - from + 1 }, (_, i) => `${from + i}x`).join(' ');
+  const max = RAFT_LIMITS.termStartsMax;
+  const far = history(`${terms(1, max + 2)} |`);
+  t.ok(isBeyondRecall(history('1x 2x |'), far));
+  t.notOk(isBeyondRecall(history('1x 2x 3x |'), far), 'the oldest known term');
+  t.notOk(isBeyondRecall(history('1x 2x |'), history(`1x 2x ${max + 9}x |`)), 'few leaders');
+  t.notOk(isBeyondRecall(history('1x 2x |'), history('1? 2? 3? 4x |')), 'a lost lineage');
+  t.notOk(isBeyondRecall(history('1? 2? | 3x'), far), 'a member without the proof');
+  t.notOk(isBeyondRecall(history('|'), far), 'a new member');
   t.end();
 });
 

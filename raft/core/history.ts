@@ -9,6 +9,7 @@
  *
  * Other uncommitted entries prove nothing, and a leader replaces them as usual.
  */
+import { RAFT_LIMITS } from '../limits';
 import type { TermStart } from './lineage';
 import type { Position } from './position';
 import type { RaftState } from './state';
@@ -42,6 +43,18 @@ export function findSplit(a: History, b: History): string | undefined {
   const twice = b.starts.findLast(({ term, id }) => (ids.get(term) ?? id) !== id);
   if (twice !== undefined) return `term ${twice.term} has two leaders`;
   return findLostCommit(a, b) ?? findLostCommit(b, a);
+}
+
+/**
+ * Whether `other` has gone through so many terms that it has forgotten that of the last entry
+ * which `own` has committed. Nothing then shows whether it has that entry. A member that does not
+ * know that term's start either, as with a log of the last release, never had such a proof.
+ */
+export function isBeyondRecall(own: History, other: History): boolean {
+  const recalls = ({ starts }: History): boolean =>
+    starts.some(({ term }) => term <= own.commitTerm);
+  const termsSince = (other.starts[0]?.term ?? 0) - own.commitTerm;
+  return termsSince >= RAFT_LIMITS.termStartsMax && recalls(own) && !recalls(other);
 }
 
 function findLostCommit(keeper: History, other: History): string | undefined {

@@ -4,6 +4,7 @@
  */
 import t from 'tap';
 import { RAFT_UP } from '../core';
+import { RAFT_LIMITS } from '../limits';
 import { EmbeddedCluster, type EmbeddedVariant } from '../test-support/embedded-cluster';
 
 const SPLIT = {
@@ -92,6 +93,28 @@ t.test('R73 the proof outlasts snapshots, restarts and further elections', async
   }
   await cluster.start('a');
   await expectStop(cluster, /term \d+ has two leaders/, t);
+});
+
+t.test('R73 a member that has missed too many terms keeps its log until told', async (t) => {
+  const cluster = await withOldCopy('beyond recall', { sameTerm: false });
+  await writeOtherHistory(cluster, 1);
+  for (let round = 0; round <= RAFT_LIMITS.termStartsMax; round++) {
+    const [leader, follower] = cluster.roles();
+    await cluster.run(cluster.at(leader).transferLeadership(follower));
+  }
+  for (let starts = 0; starts < 2; starts++) {
+    const life = await cluster.start('a');
+    await cluster.simulator.runFor(1_000);
+    t.match(life.failure, { code: SPLIT.code, message: /missed 512 terms.*wal\/lineage/ });
+    cluster.powerCut('a');
+  }
+  t.same(failuresOf(cluster), [], 'the others go on');
+  const files = cluster.disks.get('a')!.snapshot();
+  t.ok([...files.values()].some((bytes) => Buffer.from(bytes).includes('acknowledged')));
+  files.delete('wal/lineage');
+  cluster.disks.get('a')!.restore(files);
+  await cluster.start('a');
+  t.same(await cluster.items('a'), ['first', 'second', 'item 0']);
 });
 
 t.test('R73 a member that has caught up by a snapshot has the proof too', async (t) => {

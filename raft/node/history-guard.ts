@@ -7,8 +7,9 @@
  * that leader's message, so its entries and its snapshot always get the IDs of their own history.
  */
 import type { MemberId, Message, RawNode } from '../core';
-import { findSplit, type History } from '../core/history';
+import { findSplit, isBeyondRecall, type History } from '../core/history';
 import { isRaftError, raftError } from '../errors';
+import { RAFT_LIMITS } from '../limits';
 import { oldCopyError } from '../transport/peer-runs';
 import type { AppendPipeline } from './append-pipeline';
 import type { RaftNodeOptions } from './options';
@@ -33,7 +34,7 @@ export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
   readonly #heard = new Map<MemberId, Heard>();
   readonly #seen = { version: 0, revision: 0, lastTerm: 0 };
-  #isSplit = false;
+  #hasStopped = false;
 
   constructor(options: HistoryGuardOptions) {
     this.#options = options;
@@ -60,8 +61,8 @@ export class HistoryGuard {
   }
 
   onSplit(id: MemberId, evidence: string): void {
-    if (this.#isSplit) return;
-    this.#isSplit = true;
+    if (this.#hasStopped) return;
+    this.#hasStopped = true;
     const { options, append, onFailure } = this.#options;
     const address = options.transport.peers().find((peer) => peer.id === id)?.address;
     // The commit index may be the only proof, and must still be there at a later start.
@@ -77,7 +78,7 @@ export class HistoryGuard {
   admits(message: Message, history?: History): boolean {
     const heard = history === undefined ? this.#heard.get(message.from) : { history };
     if (heard !== undefined) this.#compareIfDue(message.from, heard);
-    if (this.#isSplit) return false;
+    if (this.#hasStopped) return false;
     // This needs no summary, which a peer of the last release does not send.
     const lost = this.#options.core.lostStateShownBy(message);
     if (lost?.kind === 'own') throw oldCopyError(lost.evidence);
@@ -90,8 +91,13 @@ export class HistoryGuard {
     const version = this.version();
     if (heard.comparedAt === version) return;
     heard.comparedAt = version;
-    const evidence = findSplit(this.own(), heard.history);
+    const own = this.own();
+    const evidence = findSplit(own, heard.history);
     if (evidence !== undefined) this.onSplit(id, evidence);
+    if (this.#hasStopped || !isBeyondRecall(own, heard.history)) return;
+    // Nothing speaks against the peer, so it goes on.
+    this.#hasStopped = true;
+    this.#options.onFailure(beyondRecallError());
   }
 
   #learnIfDue({ kind, term }: Message, heard: Heard): void {
@@ -114,6 +120,17 @@ export function splitError(peer: string, evidence: string): Error {
       'keep. Delete the file "rejected" only from its directories, and follow "Two histories" in ' +
       'docs/store/operations.md',
     { details: { isSplit: true } },
+  );
+}
+
+/** The error that ends a member whose log its peers can no longer compare with theirs (R73). */
+export function beyondRecallError(): Error {
+  return raftError(
+    'RAFT_DIRECTORY_UNUSABLE',
+    `This member has missed ${RAFT_LIMITS.termStartsMax} terms or more, so its peers cannot show ` +
+      'that they have its acknowledged writes. Its data was not changed. If no member was started ' +
+      'on an old copy of its directory meanwhile, delete the file wal/lineage of this member, and ' +
+      'start it again. Otherwise see "Two histories" in docs/store/operations.md',
   );
 }
 

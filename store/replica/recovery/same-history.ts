@@ -3,9 +3,9 @@
  * The state of another history would replace the log too, which may be the only one with a write.
  */
 import type { LogExtent } from '../../../raft';
-import { findSplit } from '../../../raft/core/history';
+import { findSplit, isBeyondRecall } from '../../../raft/core/history';
 import { Lineage } from '../../../raft/core/lineage';
-import { splitError } from '../../../raft/node/history-guard';
+import { beyondRecallError, splitError } from '../../../raft/node/history-guard';
 import { saveRejection } from '../../../raft/service/rejected-file';
 import { decodeHistory } from '../../../raft/transport/codec';
 import { LineageFile } from '../../../raft/wal/lineage-file';
@@ -26,6 +26,7 @@ export async function requireSameHistory(
     await saveRejection(options, error);
     throw error;
   }
+  if (isBeyondRecall(own, history)) throw beyondRecallError();
   const { disk, clock } = options;
   const lineage = new Lineage(own.starts);
   const file = new LineageFile({ disk, directory: 'wal', logId }, lineage, clock);
