@@ -84,6 +84,20 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
   if (isBehind || progress.flow.kind !== 'replicate') sendProbe(state, message.from);
 }
 
+/**
+ * Part of a frame has crossed a slow link, and heartbeats or their responses wait behind it (N8).
+ * This only postpones timeouts: it confirms no read, and extends no lease. A follower counts only
+ * what its leader sends, since a deposed leader would go on receiving its proposals.
+ */
+export function handleTransit(state: RaftState, id: MemberId, isIncoming: boolean): void {
+  if (state.role === 'leader') {
+    const progress = state.tracker.progressOf(id);
+    if (progress !== undefined) progress.isRecentlyActive = true;
+  } else if (isIncoming && state.leaderId === id) {
+    state.electionElapsed = 0;
+  }
+}
+
 /** Steps down unless a quorum (of both halves if joint, R53) responded since the last check. */
 export function checkQuorum(state: RaftState): void {
   assert(state.role === 'leader', 'a leader checks its quorum', { role: state.role });

@@ -15,6 +15,7 @@ import { campaign, handleDisconnect } from './election';
 import { historyOf, type History } from './history';
 import { checkDelta, checkState, remember, verifyState, type StateMemory } from './invariants';
 import { leaseOf, type Lease } from './lease';
+import { handleTransit } from './heartbeat';
 import type { Lineage } from './lineage';
 import type { LogReader } from './log-reader';
 import { confChangeRefusal, type ConfChangeRefusal } from './membership';
@@ -178,6 +179,11 @@ export class RawNode {
   /** The connection on which a member's messages arrive is lost, and redialling failed (R14). */
   reportDisconnected(id: MemberId): void {
     handleDisconnect(this.#state, id);
+  }
+
+  /** @internal An incomplete frame from or to a member has advanced (N8). */
+  reportTransit(id: MemberId, isIncoming: boolean): void {
+    handleTransit(this.#state, id, isIncoming);
   }
 
   /**

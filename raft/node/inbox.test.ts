@@ -13,17 +13,34 @@ function scripted() {
   const apply = { isBehind: true, confState: simpleConfState([from]) };
   const log = { dataBytes: 0, firstIndex: () => 1, lastIndex: () => 20 };
   const step = ({ name }: { name: string }) => stepped.push(name);
-  const core = { status: () => status, step, reportDisconnected: (name: string) => step({ name }) };
+  const report = (name: string) => step({ name });
+  const core = { status: () => status, step, reportDisconnected: report, reportTransit: report };
+  const transit: { id: string }[] = [];
+  const transport = { pollTransit: () => transit.splice(0) };
   const disk = { admits: () => true };
   const catchUp = { isPausing: false };
   const guard = { admits: () => true };
-  const inbox = new Inbox({ core, log, apply, disk, catchUp, guard, holdTicksMax: 2 } as never);
+  const parts = { core, log, apply, disk, catchUp, guard, options: { transport } };
+  const inbox = new Inbox({ ...parts, holdTicksMax: 2 } as never);
   const send = (name: string, kind: string, length = 1, term = 1) => {
     const items = [{ data: { length } }];
     inbox.receive([{ name, kind, from, term, proposals: items, entries: items } as never]);
   };
-  return { inbox, stepped, status, apply, log, catchUp, send };
+  return { inbox, stepped, status, apply, log, catchUp, send, transit };
 }
+
+t.test('N8 a frame in transit reaches the core, and is remembered across short gaps', (t) => {
+  const { inbox, stepped, transit } = scripted();
+  const afterTick = () => {
+    inbox.tick();
+    return inbox.isInTransit;
+  };
+  t.notOk(afterTick());
+  transit.push({ id: from });
+  t.same([afterTick(), afterTick(), afterTick()], [true, true, false]);
+  t.same(stepped, [from]);
+  t.end();
+});
 
 t.test('forwarded proposals wait for earlier commits, in order, and nothing else waits', (t) => {
   const { inbox, stepped, status, apply, send } = scripted();

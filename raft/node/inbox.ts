@@ -15,6 +15,7 @@ import type { CatchUp } from './catch-up';
 import type { DiskHealth } from './disk-health';
 import type { HistoryGuard } from './history-guard';
 import { MemberFilter } from './member-filter';
+import type { RaftNodeOptions } from './options';
 
 /** Appends are held back while committed entries of more than this size wait to be applied. */
 const UNAPPLIED_BYTES_MAX = 64 * 1024 * 1024;
@@ -26,7 +27,8 @@ const APPEND_OVERHEAD_BYTES = 4096;
 
 /** What an {@link Inbox} consults, and the core that it feeds. */
 export interface InboxOptions {
-  readonly core: Pick<RawNode, 'step' | 'status' | 'reportDisconnected'>;
+  readonly core: Pick<RawNode, 'step' | 'status' | 'reportDisconnected' | 'reportTransit'>;
+  readonly options: Pick<RaftNodeOptions, 'transport'>;
   readonly guard: Pick<HistoryGuard, 'admits'>;
   readonly log: Pick<Wal['log'], 'dataBytes' | 'firstIndex' | 'lastIndex'>;
   readonly disk: Pick<DiskHealth, 'admits'>;
@@ -54,9 +56,15 @@ export class Inbox {
   #appends: AppendEntries[] = [];
   #appendBytes = 0;
   #ticks = 0;
+  #transitTick = -Infinity;
 
   constructor(options: InboxOptions) {
     this.#options = options;
+  }
+
+  /** Whether a frame has lately advanced on a slow link, from or to any peer (N8). */
+  get isInTransit(): boolean {
+    return this.#ticks - this.#transitTick <= this.#options.holdTicksMax;
   }
 
   receive(messages: readonly Message[]): void {
@@ -82,10 +90,15 @@ export class Inbox {
   }
 
   tick(): void {
+    const { core, options } = this.#options;
+    for (const { id, isIncoming } of options.transport.pollTransit?.() ?? []) {
+      core.reportTransit(id, isIncoming);
+      this.#transitTick = this.#ticks;
+    }
     this.#ticks += 1;
     this.#releaseWhile(({ untilTick }) => untilTick <= this.#ticks);
     const isWaiting = this.#held.length > 0 || this.#appends.length > 0;
-    if (isWaiting) this.applied(this.#options.core.status().appliedIndex);
+    if (isWaiting) this.applied(core.status().appliedIndex);
   }
 
   /** The connection from a member is lost (R14). */

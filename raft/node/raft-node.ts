@@ -44,6 +44,8 @@ export class RaftNode {
   readonly guard: HistoryGuard;
   /** @internal Removes the log up to `index`, unless it is still needed (R114). */
   readonly eraseLog = (index: Index): Promise<void> => this.#catchUp.erase(index);
+  /** @internal Whether a frame is crossing a slow link (N8). */
+  readonly isInTransit = (): boolean => this.#inbox.isInTransit;
   readonly #options: RaftNodeOptions;
   readonly #core: RawNode;
   readonly #append: AppendPipeline;
@@ -179,9 +181,7 @@ export class RaftNode {
     return this.#disk.reachable(index);
   }
 
-  /**
-   * @internal The read index, at once, on a leading sole voter (R86); it may not be applied yet.
-   */
+  /** @internal The read index, at once, on a leading sole voter (R86); it may be unapplied. */
   soleReadIndex(): Index | undefined {
     return this.#state === 'running' ? this.#core.soleReadIndex : undefined;
   }

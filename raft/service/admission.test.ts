@@ -19,6 +19,7 @@ function model({ perSecond = 100 } = {}) {
     perSecond,
     latencyMs: 10,
     isLosing: false,
+    isInTransit: false,
     refusal: undefined as Error | undefined,
     leaderId: 'a' as string | undefined,
     logMax: 0,
@@ -37,6 +38,7 @@ function model({ perSecond = 100 } = {}) {
         return Promise.resolve();
       },
       readIndex: () => Promise.resolve(0),
+      isInTransit: () => cluster.isInTransit,
       leadership: () => ({ term: 1, isLeader: false, leaderId: cluster.leaderId }),
       onLeadershipChange: () => () => undefined,
     },
@@ -222,6 +224,20 @@ t.test('a queued write that is withdrawn or stopped is never proposed', async (t
   await run(1_000);
   t.strictSame(applied, [1, 3, 4]);
   t.equal(count('stopped'), 2);
+});
+
+t.test('N8 a write outlasts its timeout only by its size, and while bytes move', async (t) => {
+  for (const [length, isInTransit, end] of [
+    [1_000_000, true, 'ok'],
+    [1_000_000, false, 'unknownOutcome'],
+    [1_000, true, 'unknownOutcome'],
+  ] as const) {
+    const { cluster, write, run } = model();
+    Object.assign(cluster, { latencyMs: 10_000, isInTransit });
+    const written = write(length, { flow: 'one' });
+    await run(11_000);
+    t.equal((await written).end, end);
+  }
 });
 
 t.test('flows share the queue by cost, and each keeps its order', (t) => {

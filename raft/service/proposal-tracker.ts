@@ -25,6 +25,8 @@ import type { Proposer } from './proposer';
 const SWEEP_INTERVAL_MS = 50;
 /** By then a proposal that did reach the leader is usually applied, and a dead leader replaced. */
 const LOSS_GRACE_MS = 100;
+/** A command may cross slow links at this rate before it times out, which is 10 kB/s. */
+const TRANSIT_BYTES_PER_MS_MIN = 10;
 
 export interface ProposalTrackerOptions {
   readonly proposer: Proposer;
@@ -329,8 +331,15 @@ export class ProposalTracker<Result> {
       if (pending.deadlineMs > nowMs) break;
       if (pending.term === NOT_OFFERED)
         this.#giveUp(pending, pending.refusal ?? this.#notAdmitted());
-      else this.#giveUp(pending, this.#unknown('timed out waiting for it to be applied'));
+      else if (!this.#mayBeInTransit(pending, nowMs))
+        this.#giveUp(pending, this.#unknown('timed out waiting for it to be applied'));
     }
+  }
+
+  /** After a timeout, a client sends the command again, and each copy delays the next (N8). */
+  #mayBeInTransit({ data, deadlineMs }: Pending<Result>, nowMs: number): boolean {
+    const lastMs = deadlineMs + data.length / TRANSIT_BYTES_PER_MS_MIN;
+    return nowMs < lastMs && this.#options.proposer.isInTransit?.() === true;
   }
 
   /** The error for a command that was not admitted. What blocks earlier ones takes precedence. */

@@ -32,6 +32,8 @@ export interface Proposer {
   soleReadIndex?(): number | undefined;
   /** Absent if lease reads are not supported. */
   leaseUse?(): LeaseUse;
+  /** Whether a frame is crossing a slow link. Absent if the timeout is the caller's own. */
+  isInTransit?(): boolean;
   leadership(): Leadership;
   /** Subscribes to changes of term, role or leader; returns an unsubscribe function. */
   onLeadershipChange(tell: (leadership: Leadership) => void): () => void;

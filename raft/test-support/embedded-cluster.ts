@@ -2,7 +2,9 @@
 import { assert } from '../../base/assert';
 import { utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
+import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
+import type { Network } from '../../base/ports/network';
 import { RAFT_UP, toMemberId, type MemberId } from '../core';
 import { EmbeddedMember, type EmbeddedOptions, type RaftStateMachine } from '../embedded';
 import { SimDisk } from '../../base/test-support/simulator/sim-disk';
@@ -33,6 +35,8 @@ export class EmbeddedCluster {
   readonly founders: readonly string[];
   readonly disks = new Map<string, SimDisk>();
   readonly lives = new Map<string, EmbeddedLife>();
+  /** Applies to the members that start from now on. */
+  wrapNetwork: (network: Network, clock: Clock) => Network = (network) => network;
 
   constructor(seed: string, founders: readonly string[] = ['a', 'b', 'c']) {
     checkEveryStep();
@@ -73,7 +77,7 @@ export class EmbeddedCluster {
       isMutuallyAuthenticated: false,
       directory: name,
       disk: disk.of(process),
-      network: this.network.of(process),
+      network: this.wrapNetwork(this.network.of(process), process.clock),
       clock: process.clock,
       random: simulator.random.fork(`${name} ${simulator.eventCount}`),
       logger: nullLogger,

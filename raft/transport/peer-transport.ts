@@ -29,7 +29,8 @@ import {
   type SnapshotStreamSettings,
   type StateSnapshot,
 } from './snapshot-types';
-import type { PeerOptions, PeerStatus, Transport, TransportReceiver } from './transport';
+import type { FrameInTransit, PeerOptions, PeerStatus } from './transport';
+import type { Transport, TransportReceiver } from './transport';
 
 /** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
 export interface PeerTransportOptions
@@ -191,6 +192,11 @@ export class PeerTransport implements Transport {
 
   exclude(id: MemberId, reason: string): void {
     this.#peers.get(id)?.disconnect({ code: CLOSE_CODES.otherHistory, message: reason });
+  }
+
+  /** @internal */
+  pollTransit(): readonly FrameInTransit[] {
+    return [...this.#peers.values()].flatMap((peer) => peer.pollTransit() ?? []);
   }
 
   peers(): readonly PeerStatus[] {

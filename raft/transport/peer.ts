@@ -13,49 +13,25 @@
  * too.
  */
 import { backoff } from '../../base/backoff';
-import type { Cancel, Clock } from '../../base/ports/clock';
-import type { Logger } from '../../base/ports/logger';
+import type { Cancel } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
 import {
   describeClose,
   type CloseReason,
   type Link,
   type LinkHandler,
-  type Network,
 } from '../../base/ports/network';
-import type { Random } from '../../base/ports/random';
 import type { MemberId, Message } from '../core';
 import { RAFT_LIMITS } from '../limits';
 import { decodeBatch, decodeHello, encodeApplication, encodeBatch, encodeHello } from './codec';
 import { messageBytes, type DecodedBatch } from './codec';
 import { reportDial } from './dial-outcome';
+import { FrameProgress } from './frame-progress';
 import { checkHello, CLOSE_CODES, helloTo, UNDIALLED } from './hello';
-import type { KnownPeer, OwnSide, Refusal } from './hello';
+import type { KnownPeer, Refusal } from './hello';
 import { isBulk, OutboundQueue } from './outbound-queue';
-import type { PeerStatus, TransportReceiver } from './transport';
-
-/** A peer's identity, and the dependencies that it shares with the transport. */
-export interface PeerContext {
-  readonly id: MemberId;
-  readonly address: string;
-  readonly name: string;
-  /** As the members table knows it; undefined before first contact. */
-  readonly logId?: string;
-  readonly incarnation?: number;
-  readonly own: OwnSide;
-  readonly network: Network;
-  readonly receiver: TransportReceiver;
-  readonly reconnectMaxMs: number;
-  readonly helloTimeoutMs: number;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  /** Called when the peer reports that this member was removed (R56). */
-  readonly onDismissed?: (message: string) => void;
-  /** Receives the peer's application data (N10). The bytes are a view on the frame. */
-  readonly onApplication?: (from: MemberId, data: Uint8Array) => void;
-  readonly onUnreachable?: (id: MemberId) => void;
-}
+import type { PeerContext } from './peer-context';
+import type { FrameInTransit, PeerStatus } from './transport';
 
 const RECONNECT_MIN_MS = 50;
 const LOG_EVERY_MS = 60_000;
@@ -81,6 +57,8 @@ export class Peer {
     bytesMax: RAFT_LIMITS.peerQueueBytesMax,
     messagesMax: RAFT_LIMITS.peerQueueMessagesMax,
   });
+  readonly #incoming = new FrameProgress();
+  readonly #receipts = new FrameProgress();
   #outbound: Link | undefined;
   #inbound: Link | undefined;
   /** The stale link that `#inbound` replaces. */
@@ -129,6 +107,14 @@ export class Peer {
       queuedBytes: this.#queue.bytes + (this.#outbound?.bufferedBytes ?? 0),
       droppedMessages: this.#dropped,
     };
+  }
+
+  /** A peer counts only while its responses have a way here. */
+  pollTransit(): FrameInTransit | undefined {
+    const isIncoming = this.#incoming.hasAdvanced(this.#inbound);
+    const isOutgoing = this.#receipts.hasAdvanced(this.#outbound);
+    if (!this.#isReceiving || !(isIncoming || isOutgoing)) return undefined;
+    return { id: this.#context.id, isIncoming };
   }
 
   /** Dials now, and again whenever the link ends. */
@@ -314,6 +300,7 @@ export class Peer {
   #onInboundFrame(link: Link, frame: Uint8Array): void {
     if ((this.#inbound !== link && this.#retiring !== link) || this.#isClosed) return;
     const { receiver, own, id, onApplication } = this.#context;
+    this.#incoming.onFrame();
     let batch: DecodedBatch;
     try {
       if (!this.#isReceiving && this.#inbound === link) {

@@ -54,6 +54,12 @@ export interface PeerStatus {
   readonly droppedMessages: number;
 }
 
+/** @internal A frame of which a part has just been received, by the peer or by this member. */
+export interface FrameInTransit {
+  readonly id: MemberId;
+  readonly isIncoming: boolean;
+}
+
 /** A peer's address and expected identity. */
 export interface PeerOptions {
   readonly id: MemberId;
@@ -77,6 +83,8 @@ export interface Transport {
   send(messages: readonly Message[]): void;
   /** @internal Closes the links to a peer with another history, and tells it why (R72). */
   exclude?(id: MemberId, reason: string): void;
+  /** @internal The incomplete frames that have advanced since the last call (N8). */
+  pollTransit?(): readonly FrameInTransit[];
   peers(): readonly PeerStatus[];
   /**
    * Replaces the set of peers, ignoring this member if listed. Closes the links of removed peers,

@@ -32,6 +32,10 @@ export class RaftProposer implements Proposer {
     return this.#node.leaseUse();
   }
 
+  isInTransit(): boolean {
+    return this.#node.isInTransit();
+  }
+
   leadership(): Leadership {
     return this.#node.leadership();
   }
