@@ -20,6 +20,7 @@ import {
   probePort,
   holdsOneMember,
   readClusterFile,
+  requireClusterFile,
   updateClusterFile,
   writeClusterFile,
   type ClusterFile,
@@ -31,9 +32,10 @@ import type { SupervisedProcess } from './supervisor/supervisor';
 import { usesExternalAuth } from '../external-auth-settings';
 import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../settings';
 import { rejectLostMajority, rejectOrphanedReplicas } from './lost-replicas';
+import { rejectOldMajority } from './old-replicas';
 import { readUpFile } from './up-file';
 import { historyOf } from '../replica/history';
-import { LOOPBACK, type ClusterOptions } from './options';
+import { etcdOf, LOOPBACK, type ClusterOptions } from './options';
 
 const DEFAULT_REPLICAS = 3;
 /** Longer than a process gives itself to stop. */
@@ -63,11 +65,22 @@ export async function takeDirectory(paths: DataPaths, command = 'up'): Promise<T
   );
 }
 
+/** Checks what can be judged only once no process of an earlier start runs. */
+export async function checkBeforeStart(
+  options: ClusterOptions,
+  paths: DataPaths,
+  waiting: Parameters<typeof awaitFormer>[1],
+): Promise<void> {
+  await awaitFormer(paths, waiting);
+  await checkPorts(options);
+  if (etcdOf(options) === undefined) await rejectOldMajority(requireClusterFile(paths), paths);
+}
+
 /**
  * Waits for what an earlier `keelson up` left behind if it was killed: its processes end by
  * themselves, and hold their ports until then.
  */
-export async function awaitFormer(
+async function awaitFormer(
   paths: DataPaths,
   { clock, say }: { readonly clock: Clock; readonly say: (line: string) => void },
 ): Promise<void> {

@@ -43,7 +43,7 @@ import {
   type ClusterOptions,
 } from './options';
 import {
-  awaitFormer,
+  checkBeforeStart,
   checkProcessOptions,
   checkPorts,
   ensureClusterFile,
@@ -173,8 +173,7 @@ class SupervisedCluster implements Cluster {
     const hasReplicas = this.#etcd === undefined;
     if (hasReplicas) this.#locks.push(await lockIdentity(paths, cluster, log));
     try {
-      await awaitFormer(paths, { clock: this.#clock, say: log });
-      await checkPorts(this.#options);
+      await checkBeforeStart(this.#options, paths, { clock: this.#clock, say: log });
       if (hasReplicas) this.#locks.push(await reserveReplicaPorts(paths, this.#options, log));
       const apiPorts = await reserveApiPorts(this.#options);
       this.#locks.push(apiPorts);

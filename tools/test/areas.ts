@@ -27,7 +27,7 @@ type Row = readonly [prefix: string, home: Area, ...users: Area[]];
 export const ROWS: readonly Row[] = [
   ['raft/core/', 'raft', 'store'],
   ['raft/embedded/', 'raft', 'commands'],
-  ['raft/wal/', 'raft', 'store'],
+  ['raft/wal/', 'raft', 'store', 'commands'],
   ['raft/', 'raft', 'store', 'etcd', 'library', 'commands'],
   ['runtime/library/raft/', 'raft', 'library'],
   ['runtime/raft-entry', 'raft', 'docs'],
