@@ -3,6 +3,7 @@
 /** macOS ignores the case. */
 const NAMES = [
   /^(lock|state|shared|rejected|removed|never-started|healing-id|wal(\.new|\.damaged-\d+)?)$/i,
+  /^provisional-revision$/i,
   /^(member|first-start|unproven|rebuilt|auth-seen|client-urls|peers|peer-(access|runs))\.json$/i,
 ];
 const TEMPORARY = /(\.keelson-\d+)?\.tmp$/;

@@ -231,11 +231,3 @@ export function commaList(text: string, before: readonly string[] = []): readonl
   const values = text.split(',').map((value) => value.trim());
   return [...before, ...values.filter((value) => value !== '')];
 }
-
-/** A time with its zone, in milliseconds since 1970. It means the same on every machine. */
-export function zonedTimeMs(text: string): number {
-  const hasZone = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text);
-  const timeMs = hasZone ? Date.parse(text) : NaN;
-  if (timeMs > 0) return timeMs;
-  throw new InvalidArgumentError('Must be a time with its zone, such as 2027-01-02T14:05:00Z.');
-}

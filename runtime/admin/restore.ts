@@ -9,7 +9,7 @@ import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32, RealClock, realCredentials, systemRandom } from '../../base/node';
 import { createLog } from '../../raft';
-import type { RevisionSettings } from '../../store/backup/first-revision';
+import type { RevisionSettings } from '../../store/first-revision';
 import { walOptions } from '../../store/backup/offline-member';
 import type { OnProgress } from '../../store/backup/progress';
 import {
@@ -20,7 +20,7 @@ import {
   type RestoredState,
   type RestorePlan,
 } from '../../store/backup/restore';
-import { deferLog } from '../../store/replica';
+import { deferLog, markProvisional } from '../../store/replica';
 import { LOOPBACK } from '../cluster/options';
 import { buildDirectory } from '../data-dir/build-directory';
 import {
@@ -77,6 +77,8 @@ export interface NewMember extends NewCluster {
   readonly name: string;
   readonly directory: string;
   readonly identify: () => MemberIds;
+  /** Whether the first leader is to raise the revision (S97). */
+  readonly isProvisional?: boolean;
 }
 
 /** Restores a file into a directory that is empty or not there. */
@@ -104,34 +106,39 @@ export async function restoreCluster(
 
 /**
  * Restores one member for `keelson etcd`, beside any files of etcd. The cluster id depends on the
- * restored state, so members that were restored from different data reject each other.
+ * restored state, so members that were restored from different data reject each other. Several
+ * members have no common time, so by default they leave the revision to their first leader.
  */
 export async function restoreMember(
   path: string,
   options: RestoreSettings & BootstrapFlags,
   onProgress?: OnProgress,
-): Promise<Restored & { readonly identity: EtcdIdentity }> {
+): Promise<Restored & { readonly identity: EtcdIdentity; readonly isProvisional: boolean }> {
   const { dataDir, directory, name, members: founders } = etcdIdentityOf(options);
   const { initialClusterToken: token = DEFAULT_TOKEN } = options;
+  const isProvisional = founders.length > 1 && options.bumpRevision === undefined;
+  const bumpRevision = isProvisional ? 1 : options.bumpRevision;
   const isNew = !existsSync(dataDir);
   const etcdDigest = await etcdDigestOf(dataDir);
   try {
     return await restoreInto(
       directory,
-      { path, ...options, tokenSeed: token, onProgress },
+      { path, ...options, bumpRevision, tokenSeed: token, onProgress },
       async ({ root }, planned) => {
         const { plan, digest } = digesting(planned);
         const identify = (): EtcdIdentity => {
-          const initialClusterToken = [token, plan.revision, digest()].join(' ');
+          const start = isProvisional ? 'provisional' : plan.revision;
+          const initialClusterToken = [token, start, digest()].join(' ');
           return etcdIdentityOf({ ...options, initialClusterToken });
         };
-        const member = { name, directory: root, memberCount: founders.length, identify };
+        const memberCount = founders.length;
+        const member = { name, directory: root, memberCount, identify, isProvisional };
         const state = await writeMember(member, plan, 'now', onProgress);
         const identity = identify();
         const { clusterId, memberId, members } = identity;
         // It dismisses no old members, which may be a healthy cluster.
         writeMemberFile(root, { clusterId, memberId, name, members, etcdDigest });
-        return { ...state, identity };
+        return { ...state, identity, isProvisional };
       },
     );
   } catch (error) {
@@ -219,6 +226,7 @@ export function writeMember(
       onProgress?.(`${step} ${name}`, bytes),
     );
     const { clusterId, memberId } = member.identify();
+    if (member.isProvisional === true) await markProvisional(storage.disk, plan.revision);
     const wal = walOptions({ ...storage, clusterId, memberId });
     await (log === 'now' ? createLog(wal, state.position) : deferLog(storage.disk));
     writeMemberFile(directory, { clusterId, memberId, name });

@@ -40,8 +40,7 @@ export const ETCD_STEPS: LossSteps = {
     'empty directory. Or start it with --self-heal, which does all that.',
   recovery:
     'restart one member that has data with --force-new-cluster, and then start the empty ones ' +
-    'with --self-heal. Or restore a backup with keelson snapshot restore, and give all members ' +
-    'the same --restored-at',
+    'with --self-heal. Or restore a backup with keelson snapshot restore',
   restore: RESTORE,
 };
 

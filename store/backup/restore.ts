@@ -3,9 +3,9 @@ import { assert } from '../../base/assert';
 import type { SnapshotMeta } from '../../raft';
 import type { Revision } from '..';
 import type { AuthTable } from '../auth';
+import { firstRevision, type RevisionSettings } from '../first-revision';
 import { REGISTRY } from '../migrate/migration';
 import { SnapshotCheck, StateRestore, StateStore, type RestoredCluster } from '../state';
-import { firstRevision, type RevisionSettings } from './first-revision';
 import type { OfflineMember } from './offline-member';
 import {
   beginDigest,

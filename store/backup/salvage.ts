@@ -27,16 +27,18 @@ export async function salvageMember(
   onProgress?: OnProgress,
 ): Promise<Salvaged> {
   const { clusterId, disk, location } = copy;
-  const state = await StateStore.open({ engine: await copy.engines.open(), clusterId });
+  const engine = await copy.engines.open();
+  const served = { current: await StateStore.open({ engine, clusterId }) };
   try {
-    if (state.members().members.size === 0) {
+    if (served.current.members().members.size === 0) {
       throw new CommandError(`${location} has no state. Use another member, or a backup.`);
     }
     const warnings: string[] = [];
-    if ((await disk.list('wal')).length > 0) await applyLog(copy, state);
-    else if (!(await isLogDeferred(disk, state.applied().index))) {
+    if ((await disk.list('wal')).length > 0) await applyLog(copy, served);
+    else if (!(await isLogDeferred(disk, served.current.applied().index))) {
       warnings.push(`${location} has no WAL, so its last writes may be missing.`);
     }
+    const state = served.current;
     for (const { kind, memberId } of state.alarms()) {
       warnings.push(`Member ${memberId} had the alarm ${kind}. Alarms are not restored.`);
     }
@@ -46,11 +48,12 @@ export async function salvageMember(
     await writeSnapshotFile(target, head, piecesOf(source, onProgress));
     return { members: [...state.members().members.values()], warnings };
   } finally {
-    await state.close();
+    await served.current.close();
   }
 }
 
-async function applyLog(copy: OfflineMember, state: StateStore): Promise<void> {
+async function applyLog(copy: OfflineMember, served: { current: StateStore }): Promise<void> {
+  const state = served.current;
   const installedSnapshot = state.installedSnapshot() as SnapshotMeta | undefined;
   const options = {
     ...walOptions(copy),
@@ -67,7 +70,7 @@ async function applyLog(copy: OfflineMember, state: StateStore): Promise<void> {
         `it, run \`keelson wal repair --accept-loss ${quoteForShell(location)}\`, and retry.`,
     );
   }
-  const stateMachine = new Applier({ current: state });
+  const stateMachine = new Applier(served);
   await applyWholeLog({ stateMachine, wal, initialVoters: [] }).finally(() => wal.close());
 }
 

@@ -92,6 +92,7 @@ const bodies: CommandBody[] = [
   { kind: 'leaseExpire', leaseIds: [LEASE, '0000000000000001'], term: 4 },
   { kind: 'leaseExpire', leaseIds: [], term: 4 },
   { kind: 'leaseCheckpoint', checkpoints: [{ leaseId: LEASE, remainingSeconds: 0 }], term: 4 },
+  { kind: 'raiseRevision', from: 7 as Revision, revision: 1.8e15 as Revision },
   { kind: 'memberChange', members: [] },
   {
     kind: 'memberChange',

@@ -55,6 +55,8 @@ export type CommandBody =
     }
   /** Only sets the compact revision. The compactor removes the records later. */
   | { readonly kind: 'compact'; readonly revision: Revision }
+  /** Moves a restored state to `revision`. Ignored unless the state is still at `from` (S97). */
+  | { readonly kind: 'raiseRevision'; readonly from: Revision; readonly revision: Revision }
   /** The proposer picks a random 63-bit ID, and picks another after `STORE_LEASE_EXISTS`. */
   | { readonly kind: 'leaseGrant'; readonly leaseId: string; readonly ttlSeconds: number }
   /** Requested by a client. */
@@ -110,6 +112,7 @@ export type CommandResult =
       readonly previous: readonly KeyValue[];
     }
   | { readonly kind: 'txn'; readonly result: TxnResult }
+  /** Also the result of `raiseRevision`. */
   | { readonly kind: 'compact'; readonly revision: Revision }
   | {
       readonly kind: 'leaseGrant';

@@ -86,11 +86,26 @@ export class Applier implements AnyStateMachine {
 
   apply(entries: readonly Entry[], confState: ConfState): Promise<void> | undefined {
     this.#listener?.onApplying?.();
-    const outcome = (this.#replica ?? this.#state.current).apply(
-      entries.map(decodeEntry),
-      confState,
-    );
+    const decoded = entries.map(decodeEntry);
+    if (decoded.some(isRaise)) return this.#applySingly(decoded, confState);
+    const outcome = (this.#replica ?? this.#state.current).apply(decoded, confState);
     return outcome instanceof Promise ? outcome.then(() => undefined) : undefined;
+  }
+
+  /** A raise replaces the state before its entry is applied, and is not repeated after a crash. */
+  async #applySingly(entries: readonly StateEntry[], confState: ConfState): Promise<void> {
+    for (const entry of entries) {
+      const { command } = entry;
+      const before = this.#state.current;
+      const { index, term, confState: earlier } = before.applied();
+      if (command?.kind === 'raiseRevision' && command.from === before.revision()) {
+        this.#state.current = await before.raiseRevision(command.revision);
+        this.#listener?.onInstalled(index, term);
+        await before.retire();
+      }
+      const state = this.#replica ?? this.#state.current;
+      await state.apply([entry], entry === entries.at(-1) ? confState : earlier);
+    }
   }
 
   /** The state's `onApplied`: the batch is visible from now on. */
@@ -157,6 +172,10 @@ export class Applier implements AnyStateMachine {
     assert(this.#replica !== undefined, 'snapshots are for members that have peers');
     return this.#replica;
   }
+}
+
+function isRaise({ command }: StateEntry): boolean {
+  return command?.kind === 'raiseRevision';
 }
 
 /** Decodes an entry of the log. A new leader's first one has no command. */

@@ -16,5 +16,6 @@ export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';
 export type { ReplicaConfig } from './replica-options';
 export { deferLog, isLogDeferred } from './recovery/deferred-log';
+export { markProvisional } from './recovery/provisional-revision';
 export { QUOTA_BYTES } from './join-parts';
 export { isSoleVoter } from './replica-state';

@@ -9,6 +9,7 @@ import { MemberPeers, peersOf } from '../../raft/service';
 import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import type { LogMarks } from '../founding';
+import type { Revision } from '../kv';
 import { isMeantToVote } from '../member-id';
 import { LATEST_SCHEMA_VERSION, SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type MemberKeys } from '../wire';
@@ -33,6 +34,7 @@ import type { ReplicaOptions } from './replica-options';
 import { isSoleVoter, type ReplicaState } from './replica-state';
 import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
+import { RaisingProposer } from './recovery/provisional-revision';
 import { forgetStarts } from './recovery/unproven-starts';
 import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
 import { logEraser, otherCopiesFinder } from './maintenance/other-copies';
@@ -72,6 +74,7 @@ export interface Parts {
   readonly savePeerRuns: () => Promise<void>;
   readonly figures: () => ReplicaFigures;
   readonly jobs: MemberJobs;
+  readonly raising: RaisingProposer | undefined;
   readonly failed: Promise<never>;
   readonly fail: (error: unknown) => void;
   /** Resolves when a peer reports that this member was removed from the cluster. */
@@ -87,6 +90,8 @@ export interface Opened {
   /** The members' logs as they were at this one's first start, if it recorded them. */
   readonly agreedLogs: LogMarks;
   readonly peerRuns: readonly PeerRun[];
+  /** The revision of a restored state that awaits its raise. */
+  readonly provisional: Revision | undefined;
   readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
   readonly evidence: AuthEvidence;
@@ -96,7 +101,7 @@ export interface Opened {
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { config, clock, random, logger = nullLogger } = options;
   const { memberId, quotaBytes = QUOTA_BYTES, historyKeptMs = HISTORY_KEPT_MS } = config;
-  const { state, wal, clientUrls, keys, evidence } = opened;
+  const { state, wal, clientUrls, keys, evidence, provisional } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
   const { promise: failed, reject: fail } = deferred<never>();
@@ -210,7 +215,12 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   node.onLeadershipChange(({ leaderId }) => {
     if (leaderId !== undefined) hearing.onLeader();
   });
-  const proposer = new RaftProposer(node);
+  const requestId = { memberId, incarnation: wal.identity.incarnation, counter: 0 };
+  const raising =
+    provisional === undefined
+      ? undefined
+      : new RaisingProposer({ node, state, clock, provisional, requestId, fail });
+  const proposer = raising ?? new RaftProposer(node);
   const link = new LeaderLink({
     network,
     clock,
@@ -279,6 +289,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     onApplied: () => {
       // No peer can resend what a sole voter takes for a torn write (S6).
       if (isSoleVoter(state.current, config.memberId)) wal.recordEndSoon();
+      raising?.onApplied();
       admission?.onApplied();
       spread.onApplied();
       memberPeers.update();
@@ -389,6 +400,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     link,
     memberPeers,
     jobs,
+    raising,
     failed,
     fail,
     removed,

@@ -25,9 +25,9 @@ import { DamagePolicy, reactionToDamage } from './damage-policy';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver';
 import { takeSnapshot } from './snapshots/take-snapshot';
 
-/** A state that a snapshot may replace. Read `current` again after every wait. */
+/** A state that a snapshot or a raise may replace. Read `current` again after every wait. */
 export interface ServedState {
-  readonly current: StateStore;
+  current: StateStore;
   /** Absent in a store that is no member. Background work that meets corruption then ends it. */
   readonly damage?: DamagePolicy;
 }
@@ -108,6 +108,11 @@ export class ReplicaState implements ServedState {
 
   get current(): StateStore {
     return this.#current;
+  }
+
+  /** Only for the same state, reopened on the same engine. */
+  set current(reopened: StateStore) {
+    this.#current = reopened;
   }
 
   get isReceiving(): boolean {

@@ -34,6 +34,7 @@ import { readPeerRuns, rejectOldCopy } from './membership/peer-runs-file';
 import { openFirstStart, type FirstStartFiles } from './first-start/first-start-files';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
+import { readProvisional } from './recovery/provisional-revision';
 import { lastRebuiltMs } from './recovery/rebuild-note';
 import type { ReplicaFigures } from './replica-figures';
 import type { ReplicaOptions } from './replica-options';
@@ -92,6 +93,7 @@ export class Replica {
         rebuiltMs,
         agreedLogs,
         peerRuns: await readPeerRuns(options),
+        provisional: await readProvisional(options.disk, state),
         clientUrls,
         keys,
         evidence,
@@ -311,6 +313,7 @@ function stopServing(parts: Parts): void {
   link.stop();
   server.close();
   parts.hearing.end();
+  parts.raising?.stop();
   load.close();
 }
 

@@ -3,6 +3,7 @@
  * one engine batch that also advances the applied index (S1, R60), and then publishes it to reads
  * and watches. Flushes, physical compaction and sweeps (S9) are serialized with it.
  */
+/* eslint max-lines: ['error', 410] -- `raiseRevision` needs the private queue and options */
 import { assert } from '../../base/assert';
 import { emptyHash128, hash128ToHex } from '../../base/encoding/hash128';
 import { mark } from '../../base/mark';
@@ -39,6 +40,7 @@ import { RetainedReader } from './retained/retained-reader';
 import { Retainer } from './retained/retainer';
 import type { FileSource } from './snapshot/file-export';
 import { OpenExports } from './snapshot/open-exports';
+import { writeRaisedRevision } from './snapshot/raise-revision';
 import type { ExportContent, StateExport } from './snapshot/state-export';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
 import { readTxn } from './read/read-txn';
@@ -236,6 +238,16 @@ export class StateStore {
     confState: Configuration,
   ): BatchResult | Promise<BatchResult> {
     return this.#serial.runAtOnce(() => runSteps(this.#apply(entries, confState)));
+  }
+
+  /** Reopens a state without history at a higher revision (S97). The caller retires this one. */
+  raiseRevision(revision: Revision): Promise<StateStore> {
+    return this.#serial.run(async () => {
+      await this.flusher.idle();
+      const position = { applied: this.#applied, flushed: this.flusher.flushed };
+      await writeRaisedRevision(this.#options, position, revision);
+      return StateStore.open(this.#options).finally(() => (this.#isClosed = true));
+    });
   }
 
   /** Evaluates a read-only transaction on the current state, with the same errors as apply. */

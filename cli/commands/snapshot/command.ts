@@ -3,7 +3,7 @@ import { Option, type Command } from 'commander';
 import { CommandError } from '../../../base/failure';
 import { outputOption, storeUserOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
-import { replicaCount, zonedTimeMs, wholeNumber } from '../../flags/parsers';
+import { replicaCount, wholeNumber } from '../../flags/parsers';
 import { etcdutlOptions } from './etcdutl-flags';
 import type { RestoreFlags } from './restore';
 import type { SalvageFlags } from './salvage';
@@ -111,15 +111,6 @@ function registerRestore(snapshot: Command): void {
       'amount to add to the revision; must exceed the number of writes since the snapshot; ' +
         '0 keeps the history',
       wholeNumber(0, Number.MAX_SAFE_INTEGER),
-    )
-    .addOption(
-      new Option(
-        '--restored-at <time>',
-        'the current time, such as 2027-01-02T14:05:00Z, the same for all members; it becomes ' +
-          'the revision (default: now; one of several members adds 1000000000 instead)',
-      )
-        .argParser(zonedTimeMs)
-        .conflicts('bumpRevision'),
     )
     .option('--mark-compacted', "raise the revision even for a stopped etcd's directory")
     .option('--skip-hash-check', "accept a stopped etcd's data directory or db file")

@@ -1,6 +1,5 @@
 /** `keelson snapshot restore`. Separate from `save` and `inspect`, which need no LevelDB. */
 import { quoteForShell } from '../../../base/encoding/shell';
-import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import {
   restoreCluster,
@@ -9,8 +8,8 @@ import {
   type RestoreOptions,
 } from '../../../runtime/admin/restore';
 import { isTakeover } from '../../../runtime/admin/restore-source';
-import { etcdIdentityOf, type BootstrapFlags } from '../../../runtime/etcd/member/identity';
-import { isCurrentTime, type RevisionSettings } from '../../../store/backup/first-revision';
+import type { BootstrapFlags } from '../../../runtime/etcd/member/identity';
+import type { RevisionSettings } from '../../../store/first-revision';
 import { printBundles } from '../../output/bundles';
 import { print, printError, printErrorLines, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
@@ -18,17 +17,12 @@ import { withProgress } from '../../output/progress-line';
 /** The flags of `keelson snapshot restore`. */
 export interface RestoreFlags extends Omit<RestoreOptions, 'restoredAtMs'>, BootstrapFlags {
   readonly dataDir: string;
-  readonly restoredAt?: number;
   readonly markCompacted?: boolean;
 }
 
 const STORE_NOTE =
   'It has no Kubernetes objects. For the store alone, add --apiservers 0.\n' +
   'For the directories of openStore, call restoreStore of keelson/store instead.';
-const NO_TIME_NOTE =
-  'Without --restored-at, a second restore uses the revisions of the first again.\n' +
-  'If this cluster has been restored before, its clients can miss changes without an error.\n' +
-  'In that case, restore all members into empty directories, each with the same --restored-at.';
 const KUBERNETES_NOTE =
   'Note: To browse a Kubernetes backup without garbage collection or calls to its admission ' +
   'webhooks, start it with:\n' +
@@ -38,7 +32,7 @@ const KUBERNETES_NOTE =
 
 /** Restores a snapshot and prints how to start the new cluster. */
 export async function runSnapshotRestore(path: string, flags: RestoreFlags): Promise<void> {
-  const options = { ...flags, restoredAtMs: givenTimeMs(flags) ?? new RealClock().wallMs() };
+  const options = { ...flags, restoredAtMs: new RealClock().wallMs() };
   const restored = await withProgress((show) => restoreCluster(path, options, show));
   const { root, cluster, isFromEtcd, hasKubernetesObjects } = restored;
   const what = `cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length})`;
@@ -62,27 +56,15 @@ export async function runMemberRestore(path: string, flags: RestoreFlags): Promi
       `Restore all ${members.length} members from this source: each must print this cluster ID.`,
     );
   }
-  if ((options.bumpRevision ?? options.restoredAtMs) === undefined) printLines(NO_TIME_NOTE);
+  if (restored.isProvisional) print('Their first leader raises the revision to its current time.');
   print(`Start it with its etcd settings: keelson etcd --data-dir ${quoteForShell(flags.dataDir)}`);
 }
 
-/** Several members are restored one by one, so their clocks would give different revisions. */
 async function memberRevision(path: string, flags: RestoreFlags): Promise<RevisionSettings> {
   const { bumpRevision, markCompacted = false } = flags;
-  const restoredAtMs = givenTimeMs(flags);
-  if ((bumpRevision ?? restoredAtMs) !== undefined) return { bumpRevision, restoredAtMs };
+  if (bumpRevision !== undefined) return { bumpRevision };
   if (!markCompacted && (await isTakeover(path))) return { bumpRevision: 0 };
-  const isSole = etcdIdentityOf(flags).members.length === 1;
-  return isSole ? { restoredAtMs: new RealClock().wallMs() } : {};
-}
-
-function givenTimeMs({ restoredAt }: RestoreFlags): number | undefined {
-  const nowMs = new RealClock().wallMs();
-  if (restoredAt === undefined || isCurrentTime(restoredAt, nowMs)) return restoredAt;
-  throw new CommandError(
-    '--restored-at is over a day from now, so revisions could be used twice. Note the current ' +
-      `time once, and pass it for every member, as in ${new Date(nowMs).toISOString()}.`,
-  );
+  return { restoredAtMs: new RealClock().wallMs() };
 }
 
 function printRestored(what: string, restored: Restored, { bumpRevision }: RevisionSettings): void {

@@ -198,7 +198,7 @@ t.test(
         clusterId,
         revision: Number(revision),
         hasHistory: said.includes('History is kept'),
-        mayRepeat: said.includes('Without --restored-at'),
+        isProvisional: said.includes('first leader raises'),
       };
     };
     for (const run of [runSnapshotRestore, runMemberRestore]) {
@@ -207,31 +207,26 @@ t.test(
       const second = await restored(run);
       t.ok(first.revision >= beforeMs * 1000 && second.revision > first.revision);
       t.not(second.clusterId, first.clusterId);
-      t.match(first, { hasHistory: false, mayRepeat: false });
+      t.match(first, { hasHistory: false, isProvisional: false });
       t.match(await restored(run, { bumpRevision: 0 }), { revision: 51, hasHistory: true });
       t.match(await restored(run, { bumpRevision: 7 }), { revision: 58, hasHistory: false });
-      for (const hours of [-25, 25]) {
-        const restoredAt = beforeMs + hours * 3_600_000;
-        await t.rejects(restored(run, { restoredAt }), /over a day from now/);
-      }
     }
-    const member = (name: string, port: number, restoredAt?: number) =>
+    const member = (name: string, port: number, bumpRevision?: number) =>
       restored(runMemberRestore, {
         name,
         initialAdvertisePeerUrls: `http://127.0.0.1:${port}`,
         initialCluster: 'a=http://127.0.0.1:1,b=http://127.0.0.1:2',
-        restoredAt,
+        bumpRevision,
       });
-    const notedMs = Date.now() - 3_600_000;
-    for (const [restoredAt, revision] of [
-      [undefined, 1_000_000_051],
-      [notedMs, notedMs * 1000],
-    ]) {
-      const a = await member('a', 1, restoredAt);
-      t.equal(a.revision, revision);
-      t.equal(a.mayRepeat, restoredAt === undefined);
-      t.strictSame(await member('b', 2, restoredAt), a, 'the members of one restore agree');
-    }
+    const isMarked = () => existsSync(join(root, `data ${restores}/keelson/provisional-revision`));
+    const a = await member('a', 1);
+    t.match(a, { revision: 52, isProvisional: true });
+    t.ok(isMarked());
+    t.strictSame(await member('b', 2), a, 'the members of one restore agree');
+    const bumped = await member('b', 2, 1);
+    t.match(bumped, { revision: 52, isProvisional: false });
+    t.notOk(isMarked());
+    t.not(bumped.clusterId, a.clusterId, 'a member that expects no raise is of another cluster');
   },
 );
 

@@ -13,7 +13,7 @@ import { randomHexId } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
 import { moveSync } from '../../../base/files/durable';
 import type { HeldDirectory } from '../../../base/node';
-import type { RevisionSettings } from '../../../store/backup/first-revision';
+import type { RevisionSettings } from '../../../store/first-revision';
 import { loggedProgress } from '../../../store/backup/progress';
 import { urlsIn } from '../../../base/peer-address';
 import { planRestore } from '../../../store/backup/restore';

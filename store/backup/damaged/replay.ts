@@ -39,6 +39,16 @@ function tailOf(remains: AllRuns, { index, term, configuration }: AppliedRecord)
   return { entries, afterGap };
 }
 
+/** The state to replay on. Nothing that needs the revision precedes a restore's raise (S97). */
+export async function afterRaise(state: StateStore, { entries }: WalTail): Promise<StateStore> {
+  for (const entry of entries) {
+    const { command } = decodeEntry(entry);
+    if (command?.kind !== 'raiseRevision' || command.from !== state.revision()) continue;
+    return state.raiseRevision(command.revision);
+  }
+  return state;
+}
+
 /** Applies a tail, committed or not, as `applyWholeLog` does. `memberId` is the member's own. */
 export async function replay(
   state: StateStore,

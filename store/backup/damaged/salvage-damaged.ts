@@ -20,7 +20,7 @@ import type { OnProgress } from '../progress';
 import { assessState, type Assessed } from './assess';
 import { collect, nothingCollected } from './collect';
 import type { Cause, Doubts } from './doubts';
-import { readWal, replay, type WalTail } from './replay';
+import { afterRaise, readWal, replay, type WalTail } from './replay';
 import { readSweeping, settleKeys } from './settle';
 import { writeSalvaged } from './write-salvaged';
 
@@ -74,7 +74,8 @@ export async function salvageDamaged(options: SalvageOptions): Promise<SalvageRe
   const remains = await LevelRemains.open(disk, 'state');
   const { engine, tail, peers, ...assessed } = await recoverState(options, remains);
   const { doubts } = assessed;
-  const state = await StateStore.open({ engine, clusterId, ...(tuning && { tuning }) });
+  const opened = await StateStore.open({ engine, clusterId, ...(tuning && { tuning }) });
+  const state = await afterRaise(opened, tail);
   await replay(state, tail, doubts, memberId).finally(() => state.close());
 
   const groups = Object.entries(doubts.keys).map(([cause, { ranges }]) =>

@@ -227,7 +227,7 @@ function lostAll(own: EmptyMember, { reports, emptied, backups }: View): string 
     return `${loss} only a backup can help: see keelson snapshot restore. ${startOver}`;
   }
   const restore =
-    `${loss} restore all members from one and the same file, with the same --restored-at. ` +
+    `${loss} restore all members from one and the same file. ` +
     'If they name different files, compare those with keelson snapshot inspect. ' +
     `Add the flags that docs/store/self-healing.md names to keelson snapshot restore ${backup}`;
   if (!own.mayFound) return `${restore}. ${startOver}, with another --backup-dir`;

@@ -46,6 +46,9 @@ export function* evaluateCommand(
       return yield* applyTxn(state, command, stored);
     case 'compact':
       return compact(state, command.revision);
+    case 'raiseRevision':
+      // The state's owner has called `StateStore.raiseRevision` before this entry.
+      return { kind: 'compact', revision: state.revision };
     case 'leaseGrant':
       return grantLease(state, command);
     case 'leaseRevoke':

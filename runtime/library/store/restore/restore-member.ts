@@ -8,7 +8,7 @@ import { libraryLogger } from '../../../../base/node/library-logger';
 import { RealClock } from '../../../../base/node/real-clock';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';
-import { isCurrentTime } from '../../../../store/backup/first-revision';
+import { isCurrentTime } from '../../../../store/first-revision';
 import { checkMembers } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import type { RestoredStore, RestoreStoreOptions } from './contract';

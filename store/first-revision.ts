@@ -1,7 +1,7 @@
 /** Chooses the revision at which a restored store starts. */
-import { CommandError } from '../../base/failure';
-import type { Revision } from '..';
-import { BUMP_REVISION } from '../limits';
+import { CommandError } from '../base/failure';
+import type { Revision } from './kv';
+import { BUMP_REVISION } from './limits';
 
 /** Without either, the revision is raised by {@link BUMP_REVISION}. */
 export interface RevisionSettings {

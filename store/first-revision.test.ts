@@ -1,6 +1,6 @@
 /** The revision of a restore never goes back, whatever the clock says. */
 import t from 'tap';
-import type { Revision } from '..';
+import type { Revision } from '.';
 import { firstRevision } from './first-revision';
 
 t.test('a time counts only if it is above the snapshot, and no bump is given', (t) => {

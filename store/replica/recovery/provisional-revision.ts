@@ -1,0 +1,118 @@
+/**
+ * Members that are restored one by one have no common time, so they start at a provisional
+ * revision, and their first leader raises it to its own time (S97). Until a member has applied
+ * that, it shows its store no leader. So no write, lease expiry or linearizable read comes first.
+ */
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Disk } from '../../../base/ports/disk';
+import { isRaftError, type RaftNode } from '../../../raft';
+import type { Leadership } from '../../../raft/service';
+import type { RequestId } from '../../command';
+import { storeError } from '../../errors';
+import { firstRevision } from '../../first-revision';
+import type { Revision } from '../../kv';
+import { encodeFencedCommand } from '../proposals/fenced-command';
+import { RaftProposer } from '../proposals/raft-proposer';
+import type { ServedState } from '../replica-state';
+
+/** Holds the revision in decimal. It stays, because a crash may take the state back. */
+const MARKER = 'provisional-revision';
+const RETRY_MS = 500;
+
+/** Makes the first leader raise a restored state's `revision`. */
+export function markProvisional(disk: Disk, revision: number): Promise<void> {
+  return disk.replaceFile(MARKER, utf8(`${revision}\n`));
+}
+
+/** The provisional revision, unless the state is past it or has had none. */
+export async function readProvisional(
+  disk: Disk,
+  state: ServedState,
+): Promise<Revision | undefined> {
+  const bytes = await disk.readFile(MARKER);
+  const revision = bytes && (Number(fromUtf8(bytes)) as Revision);
+  return revision !== undefined && state.current.revision() <= revision ? revision : undefined;
+}
+
+interface RaisingParts {
+  readonly node: RaftNode;
+  readonly state: ServedState;
+  readonly clock: Clock;
+  readonly provisional: Revision;
+  readonly requestId: RequestId;
+  readonly fail: (error: unknown) => void;
+}
+
+/** The proposer of a member that starts at a provisional revision. */
+export class RaisingProposer extends RaftProposer {
+  readonly #parts: RaisingParts;
+  readonly #listeners = new Set<(leadership: Leadership) => void>();
+  #isRaised = false;
+  #cancelRetry: Cancel | undefined;
+
+  constructor(parts: RaisingParts) {
+    super(parts.node);
+    this.#parts = parts;
+    parts.node.onLeadershipChange(() => {
+      this.#proposeRaise();
+      this.#tell();
+    });
+  }
+
+  /** Call it after each batch and each snapshot. */
+  onApplied(): void {
+    const { state, provisional } = this.#parts;
+    if (this.#isRaised || state.current.revision() <= provisional) return;
+    this.#isRaised = true;
+    this.stop();
+    this.#tell();
+  }
+
+  stop(): void {
+    this.#cancelRetry?.();
+  }
+
+  override propose(command: Uint8Array): Promise<void> {
+    return this.#isRaised ? super.propose(command) : notRaised();
+  }
+
+  override readIndex(): Promise<number> {
+    return this.#isRaised ? super.readIndex() : notRaised();
+  }
+
+  override leadership(): Leadership {
+    const known = super.leadership();
+    return this.#isRaised ? known : { term: known.term, isLeader: false, leaderId: undefined };
+  }
+
+  override onLeadershipChange(tell: (leadership: Leadership) => void): () => void {
+    this.#listeners.add(tell);
+    return () => this.#listeners.delete(tell);
+  }
+
+  #tell(): void {
+    for (const tell of [...this.#listeners]) tell(this.leadership());
+  }
+
+  /** Only the first raise in the log has an effect, so any leader may propose one. */
+  #proposeRaise(): void {
+    const { node, clock, provisional: from, requestId, fail } = this.#parts;
+    const { term, isLeader } = node.leadership();
+    this.stop();
+    if (this.#isRaised || !isLeader) return;
+    const revision = firstRevision(from, { restoredAtMs: clock.wallMs() });
+    const data = encodeFencedCommand(term, requestId, { kind: 'raiseRevision', from, revision });
+    node.propose(data).catch((error: unknown) => {
+      if (!isRaftError(error)) fail(error);
+      else if (error.code !== 'RAFT_STOPPED') {
+        this.#cancelRetry = clock.after(RETRY_MS, () => this.#proposeRaise());
+      }
+    });
+  }
+}
+
+function notRaised(): Promise<never> {
+  const message = 'The restored cluster has no leader yet. Start a majority of its members';
+  return Promise.reject(storeError('RAFT_NO_LEADER', message));
+}
