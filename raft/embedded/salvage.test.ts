@@ -3,7 +3,8 @@ import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { EmbeddedCluster, idOf } from '../test-support/embedded-cluster';
 import { writeLostEnd } from '../wal/lost-end';
-import { salvageState } from './salvage';
+import { encodeEntry } from './entry-codec';
+import { commandsAfter, salvageState } from './salvage';
 
 const LAST = ['x', 'y', 'z'];
 
@@ -93,6 +94,17 @@ t.test('a member that is started alone says that its state lacks commands', asyn
   await start('a');
   await cluster.simulator.runFor(1_000);
   t.same(warnings, [], 'neither with a quorum, nor with a whole state');
+});
+
+t.test('a command that has entered the log in a later term is left out', (t) => {
+  const proposal = { memberId: idOf('a'), incarnation: 1, counter: 1, value: Uint8Array.of(0) };
+  const entries = [1, 2].map((fence) => {
+    const data = encodeEntry({ ...proposal, kind: 'command', fence });
+    return { kind: 'normal', index: fence, term: 2, data };
+  });
+  const commands = commandsAfter({ lastIndex: () => 2, entries: () => entries } as never, 0);
+  t.same(commands, [{ index: 2, value: proposal.value }]);
+  t.end();
 });
 
 t.test('an incomplete directory is refused', async (t) => {
