@@ -2,6 +2,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { hasCode } from '../../../base/error';
+import { pollUntil } from '../../../base/test-support/wait';
 import { connectStore, openStore, restoreStore } from '../../store-entry';
 import { freeMembers, memberOptions, newIssuer } from './test-support';
 
@@ -17,7 +19,16 @@ t.test('a member that was removed before the backup stays out', async (t) => {
     await using b = await opening;
     await b.ready();
     await a.put('key', 'value');
-    await a.memberRemove((await b.status()).memberId);
+    const { memberId } = await b.status();
+    const remove = () =>
+      a.memberRemove(memberId).then(
+        () => true,
+        (error: unknown) => {
+          if (hasCode(error, 'STORE_MEMBER_BUSY')) return false;
+          throw error;
+        },
+      );
+    await pollUntil(remove, 'the leader is ready for a change');
     await a.saveSnapshot(backup);
   }
   const address = members['a']!;
