@@ -36,7 +36,7 @@ export class ServiceAccountAuthenticator implements Authenticator {
   readonly #options: ServiceAccountAuthenticatorOptions;
   /** Verified tokens, least recently used first. */
   readonly #remembered = new Map<string, TokenClaims>();
-  /** Those of them that the ledger has admitted. */
+  /** The verified tokens that the ledger has admitted. */
   readonly #issued = new WeakSet<TokenClaims>();
   /** The generation of the keys that verified the cached tokens. */
   #generation = 0;

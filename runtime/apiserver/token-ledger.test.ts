@@ -130,7 +130,7 @@ t.test('a full store does without a record, but only until a removal', async (t)
 t.test('a record goes a day after its token has expired', async (t) => {
   await using store = await openStore();
   let nowSeconds = 1_800_000_000;
-  const ledger = storeLedger(store as unknown as Store, { wallMs: () => nowSeconds * 1000 });
+  const ledger = storeLedger(store, { wallMs: () => nowSeconds * 1000 });
   const count = async () => (await store.count({ prefix: 'keelson/tokens/' })).count;
   await ledger.record('short', nowSeconds + 600);
   await ledger.record('long', nowSeconds + 2 ** 32);

@@ -75,7 +75,7 @@ t.test('a removed member gets nothing until an administrator adds it', async (t)
   const addresses = planned.slice(0, 3);
   const members = await Promise.all([0, 1, 2].map((index) => start(t, addresses, index)));
   const leader = members.find(({ isLeader }) => isLeader)!;
-  const [follower, gone] = members.filter((each) => each !== leader) as typeof members;
+  const [follower, gone] = members.filter((each) => each !== leader);
   const { client, download } = await outsider(t, leader.address);
   await t.resolves(download(), 'before a removal, the certificate is enough');
 

@@ -11,7 +11,8 @@ t.test('a member that was removed before the backup stays out', async (t) => {
   const root = t.testdir();
   const issue = await newIssuer();
   const members = await freeMembers('a', 'b');
-  const [ofA, ofB] = [await issue('a'), await issue('b')];
+  const ofA = await issue('a');
+  const ofB = await issue('b');
   const backup = join(root, 'backup');
   {
     const opening = openStore({ ...memberOptions(root, 'b', members), tls: ofB });

@@ -6,8 +6,9 @@
  *
  *   keelson-withdrawn:MEMBER_ID:name=c,id=…,serial=…
  *
- * It counts once that member is gone, also after a restore. It can thus precede the removal, and no crash between the
- * two leaves a removed member with access. A member that heals removes its ID without a record.
+ * It counts once that member is gone, also after a restore. It can thus precede the removal, and
+ * no crash between the two leaves a removed member with access. A member that heals removes its ID
+ * without a record.
  */
 import type { CertifiedNames } from '../../../base/tls';
 import type { MemberTable } from '../../../raft/service';

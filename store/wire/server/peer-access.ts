@@ -1,8 +1,8 @@
 /**
  * Tells a member's calls from those of any other program that reaches the same port (S51). A
  * member proves itself by its certificate, or else by a signed login. The exceptions are for
- * members that can do neither: those that join, or rebuild their state. On a peer port of its own, a
- * certificate is proof only until an administrator has removed a member, which keeps its own (S89).
+ * members that can do neither: those that join, or rebuild their state. On a separate peer port, a
+ * certificate is proof only until a member has been removed, because that keeps its own (S89).
  */
 import { storeError, type StoreError } from '../../errors';
 import type { Membership } from '../../membership';
