@@ -2,8 +2,10 @@
 import { assert } from '../../base/assert';
 import { utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
+import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import { RAFT_UP, toMemberId } from '../core';
+import type { Network } from '../../base/ports/network';
+import { RAFT_UP, toMemberId, type MemberId } from '../core';
 import { EmbeddedMember, type EmbeddedOptions, type RaftStateMachine } from '../embedded';
 import { SimDisk } from '../../base/test-support/simulator/sim-disk';
 import { SimNetwork } from '../../base/test-support/simulator/sim-network';
@@ -33,6 +35,8 @@ export class EmbeddedCluster {
   readonly founders: readonly string[];
   readonly disks = new Map<string, SimDisk>();
   readonly lives = new Map<string, EmbeddedLife>();
+  /** Applies to the members that start from now on. */
+  wrapNetwork: (network: Network, clock: Clock) => Network = (network) => network;
 
   constructor(seed: string, founders: readonly string[] = ['a', 'b', 'c']) {
     checkEveryStep();
@@ -63,7 +67,7 @@ export class EmbeddedCluster {
       clusterId: '00000000000000c1',
       name,
       members: new Map([...founders, name].map((each) => [each, `${each}:1`])),
-      idOf: (each) => toMemberId(crc32(utf8(each)).toString(16).padStart(16, '0')),
+      idOf,
       isJoining: !founders.includes(name),
       settings: RAFT_UP,
       requestTimeoutMs: 3_000,
@@ -73,7 +77,7 @@ export class EmbeddedCluster {
       isMutuallyAuthenticated: false,
       directory: name,
       disk: disk.of(process),
-      network: this.network.of(process),
+      network: this.wrapNetwork(this.network.of(process), process.clock),
       clock: process.clock,
       random: simulator.random.fork(`${name} ${simulator.eventCount}`),
       logger: nullLogger,
@@ -123,6 +127,11 @@ export class EmbeddedCluster {
     const rank = (name: string): number => Number(this.at(name).status().isLeader);
     return [...this.lives.keys()].sort((x, y) => rank(y) - rank(x)) as [string, string, string];
   }
+}
+
+/** The id of a member of these clusters. */
+export function idOf(name: string): MemberId {
+  return toMemberId(crc32(utf8(name)).toString(16).padStart(16, '0'));
 }
 
 function listMachine(state: EmbeddedLife['state'], rejects = 'bad'): RaftStateMachine {

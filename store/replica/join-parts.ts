@@ -8,6 +8,7 @@ import { MemberPeers, peersOf } from '../../raft/service';
 import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import type { LogMarks } from '../founding';
+import type { Revision } from '../kv';
 import { isMeantToVote } from '../member-id';
 import { memoryBudget } from '../memory-budget';
 import { LATEST_SCHEMA_VERSION, SCHEMA_VERSION } from '../mvcc';
@@ -34,10 +35,12 @@ import type { ReplicaOptions } from './replica-options';
 import { isSoleVoter, type ReplicaState } from './replica-state';
 import { figuresOf, type ReplicaFigures } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
+import { RaisingProposer } from './recovery/provisional-revision';
 import { forgetStarts } from './recovery/unproven-starts';
 import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
 import { logEraser, otherCopiesFinder } from './maintenance/other-copies';
 import { guardedNetwork } from './withdrawal/guarded-network';
+import { HealingOutsiders } from './withdrawal/outsiders';
 import { Withdrawals } from './withdrawal/withdrawals';
 import { LoadMonitor } from '../load/load-monitor';
 
@@ -72,6 +75,7 @@ export interface Parts {
   readonly savePeerRuns: () => Promise<void>;
   readonly figures: () => ReplicaFigures;
   readonly jobs: MemberJobs;
+  readonly raising: RaisingProposer | undefined;
   readonly failed: Promise<never>;
   readonly fail: (error: unknown) => void;
   /** Resolves when a peer reports that this member was removed from the cluster. */
@@ -87,6 +91,8 @@ export interface Opened {
   /** The members' logs as they were at this one's first start, if it recorded them. */
   readonly agreedLogs: LogMarks;
   readonly peerRuns: readonly PeerRun[];
+  /** The revision of a restored state that awaits its raise. */
+  readonly provisional: Revision | undefined;
   readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
   readonly evidence: AuthEvidence;
@@ -97,7 +103,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { config, clock, random, logger = nullLogger } = options;
   const { memberId, quotaBytes = QUOTA_BYTES, historyKeptMs = HISTORY_KEPT_MS } = config;
   const { indexBytes } = config.memory ?? memoryBudget();
-  const { state, wal, clientUrls, keys, evidence } = opened;
+  const { state, wal, clientUrls, keys, evidence, provisional } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
   const { promise: failed, reject: fail } = deferred<never>();
@@ -106,8 +112,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const applier = new Applier(state);
   const { promise: removed, resolve: leave } = deferred();
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
+  const namesMembers = config.isMutuallyAuthenticated === true;
   const withdrawals =
-    config.isMutuallyAuthenticated === true
+    namesMembers || config.hasCertifiedPeers === true
       ? new Withdrawals({
           clock,
           logger,
@@ -115,9 +122,18 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
           changeAuth: (it) => assembled.store.changeAuth(it),
         })
       : undefined;
-  const network = withdrawals
-    ? guardedNetwork(options.network, withdrawals, clock)
-    : options.network;
+  // Only a certificate that names its member can be withdrawn.
+  const withdrawn = namesMembers ? withdrawals : undefined;
+  const network = withdrawn ? guardedNetwork(options.network, withdrawn, clock) : options.network;
+  const outsiders =
+    withdrawals === undefined || namesMembers
+      ? undefined
+      : new HealingOutsiders({
+          withdrawals,
+          membership: () => assembled.store.membership,
+          table: () => state.current.members(),
+          roles: () => state.current.auth().roles.keys(),
+        });
   const spread = new AuthSpread({
     options,
     state,
@@ -201,7 +217,12 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   node.onLeadershipChange(({ leaderId }) => {
     if (leaderId !== undefined) hearing.onLeader();
   });
-  const proposer = new RaftProposer(node);
+  const requestId = { memberId, incarnation: wal.identity.incarnation, counter: 0 };
+  const raising =
+    provisional === undefined
+      ? undefined
+      : new RaisingProposer({ node, state, clock, provisional, requestId, fail });
+  const proposer = raising ?? new RaftProposer(node);
   const link = new LeaderLink({
     network,
     clock,
@@ -276,6 +297,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     onApplied: () => {
       // No peer can resend what a sole voter takes for a torn write (S6).
       if (isSoleVoter(state.current, config.memberId)) wal.recordEndSoon();
+      raising?.onApplied();
       admission?.onApplied();
       spread.onApplied();
       memberPeers.update();
@@ -348,6 +370,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
       keys &&
       knownMembers(options, transport, {
         keys,
+        outsiders,
         isBehindAuthentication: () => completeness.mayLackUsers(),
       }),
     logger,
@@ -381,12 +404,13 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     spread,
     hearing,
     network,
-    withdrawals,
+    withdrawals: withdrawn,
     load,
     health,
     link,
     memberPeers,
     jobs,
+    raising,
     failed,
     fail,
     removed,

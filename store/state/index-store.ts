@@ -183,7 +183,7 @@ export class IndexStore {
 
   /** Removes what an attempt has left that was cut short, or what a start could not load. */
   async #removeStrays(): Promise<void> {
-    const { engine, serial } = this.#options;
+    const { engine, serial, isClosed } = this.#options;
     const stored = this.#stored;
     const all = namespaceBounds(NAMESPACE.index);
     const start = stored === undefined ? all.start : indexPartKey(stored.generation + 1, 0);
@@ -192,7 +192,8 @@ export class IndexStore {
     for await (const chunk of chunksOf(engine.iterate({ start, end: all.end }))) {
       for (const { key } of chunk) batch.delete(copyBytes(key));
     }
-    if (batch.length > 0) await serial.run(() => batch.write());
+    // A state that has closed meanwhile may have a successor on this engine.
+    if (batch.length > 0) await serial.run(() => (isClosed() ? undefined : batch.write()));
   }
 }
 

@@ -47,6 +47,7 @@ import { RetainedReader } from './retained/retained-reader';
 import { Retainer } from './retained/retainer';
 import type { FileSource } from './snapshot/file-export';
 import { OpenExports } from './snapshot/open-exports';
+import { writeRaisedRevision } from './snapshot/raise-revision';
 import type { ExportContent, StateExport } from './snapshot/state-export';
 import { TableSnapshots } from './snapshot/table-snapshots';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
@@ -228,6 +229,16 @@ export class StateStore {
     confState: Configuration,
   ): BatchResult | Promise<BatchResult> {
     return this.#serial.runAtOnce(() => runSteps(this.#apply(entries, confState)));
+  }
+
+  /** Reopens a state without history at a higher revision (S97). The caller retires this one. */
+  raiseRevision(revision: Revision): Promise<StateStore> {
+    return this.#serial.run(async () => {
+      await this.flusher.idle();
+      const position = { applied: this.#applied, flushed: this.flusher.flushed };
+      await writeRaisedRevision(this.#engine, position, revision);
+      return StateStore.open(this.#options).finally(() => (this.#isClosed = true));
+    });
   }
 
   /** Evaluates a read-only transaction on the current state, with the same errors as apply. */
