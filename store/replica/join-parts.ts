@@ -11,7 +11,7 @@ import type { LogMarks } from '../founding';
 import type { Revision } from '../kv';
 import { isMeantToVote } from '../member-id';
 import { memoryBudget } from '../memory-budget';
-import { LATEST_SCHEMA_VERSION, SCHEMA_VERSION } from '../mvcc';
+import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer, type MemberKeys } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
@@ -47,6 +47,9 @@ import { LoadMonitor } from '../load/load-monitor';
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
 /** The default quota, which is etcd's. */
 export const QUOTA_BYTES = 2 * 1024 ** 3;
+
+/** Peers reject a hello that names another. Entries are the same in all layouts (S60). */
+export const HELLO_SCHEMA = 1;
 
 /** What a running replica holds. */
 export interface Parts {
@@ -186,8 +189,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     },
     onUnreachable: (id) => assembled.messagesLost(id),
     isMutuallyAuthenticated: config.isMutuallyAuthenticated ?? false,
-    storeSchema: SCHEMA_VERSION,
-    storeSchemaMax: LATEST_SCHEMA_VERSION,
+    storeSchema: HELLO_SCHEMA,
+    storeSchemaMax: SCHEMA_VERSION,
+    snapshotSchema: SCHEMA_VERSION,
     reconnectMaxMs: electionTimeoutMs,
     clock,
     random: random.fork('transport'),

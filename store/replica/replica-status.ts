@@ -8,7 +8,7 @@ import type { ReplicaConfig } from './replica-options';
 import type { ReplicaState } from './replica-state';
 
 /** The release that a member can go back to. It opens every format that this code writes. */
-const OLDEST_RELEASE = '0.9.0';
+const OLDEST_RELEASE = '0.10.0';
 
 /** Transfers leadership, and converts the outcome to a `TransferResult`. */
 export async function transferLeadership(
@@ -23,7 +23,7 @@ export async function transferLeadership(
 
 /** This member as `keelson status` shows it. */
 export async function memberStatus(
-  { name, memberId, clusterId, address, holdFormat = false, token }: ReplicaConfig,
+  { name, memberId, clusterId, address, token }: ReplicaConfig,
   node: RaftNode,
   { state, rebuiltMs }: { readonly state: ReplicaState; readonly rebuiltMs: number },
   foundings: FoundingCheck,
@@ -47,7 +47,7 @@ export async function memberStatus(
     alarms: state.current.alarms(),
     rebuiltMs,
     undeleteFromMs: state.current.retainer.reachMs(),
-    format: { version: SCHEMA_VERSION, isHeld: holdFormat, oldestRelease: OLDEST_RELEASE },
+    format: { version: SCHEMA_VERSION, isHeld: false, oldestRelease: OLDEST_RELEASE },
     founding: {
       logs,
       conflicts: foundings.conflicts(),
