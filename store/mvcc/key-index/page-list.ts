@@ -123,8 +123,10 @@ export class PageList {
     if (!isEmpty && page.length + next.length > this.#limits.pageKeys / 2) return false;
     mark('index pages joined');
     page.keySetRevision = Math.max(page.keySetRevision, next.keySetRevision);
-    if (next.length > 0) this.#refill(page, [...page.entries(), ...next.entries()]);
+    const moved = next.entries();
+    // Emptied first, so that a lease that tidies its pages meanwhile drops it.
     this.#refill(next, []);
+    if (moved.length > 0) this.#refill(page, [...page.entries(), ...moved]);
     this.pages.splice(number + 1, 1);
     return true;
   }
