@@ -2,6 +2,7 @@
  * Compares reads with the model. Writes may overlap a read, so its response says at which revision
  * it was made. That must lie between the member's revisions before and after the call.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { emptyHash128, hash128 } from '../../../base/encoding/hash128';
 import { hasCode } from '../../../base/error';
 import type { KeyRange, ListOptions, Revision, Txn } from '../../../store/kv';
@@ -91,7 +92,6 @@ async function checkKeys(
   };
   const found = await readAt(member, read.revision, call, ({ revision }) => revision);
   if (found === undefined) return undefined;
-  checkGenuine(log.model, found, read.kind === 'list' && read.keysOnly);
   const { revision } = found;
   const pairs = pairsIn(
     log.model.keysAt(read.revision || revision),
@@ -107,16 +107,6 @@ async function checkKeys(
   const count = read.withCount ? pairs.length : undefined;
   expectSame(show(read), found, { revision, ...page, count });
   return page.keyValues;
-}
-
-/** Not even damage under a running member excuses a value that the key never had. */
-function checkGenuine(model: Model, response: object, isKeysOnly: boolean): void {
-  const { keyValue = [], keyValues = [] } = toPlain(response) as Record<string, Pair | Pair[]>;
-  for (const { key, value, modRevision } of [keyValue, keyValues].flat()) {
-    const had = modRevision > model.now.revision ? undefined : model.keysAt(modRevision).get(key);
-    if (had !== undefined && (isKeysOnly || had.value === value)) continue;
-    throw new Error(`The key ${show(key)} did not have ${show(value)} at revision ${modRevision}`);
-  }
 }
 
 /** A page may also end once it has about 4 MiB. */
@@ -151,10 +141,16 @@ async function checkTxn(member: Member, { txn }: Of<'readTxn'>): Promise<void> {
 }
 
 async function checkLeaseKeys(member: Member, { leaseId }: Of<'leaseKeys'>): Promise<void> {
-  // The call takes its view before it returns.
-  const pairs = pairsIn(member.log.model.keysAt(member.position.revision), ALL);
-  const wanted = pairs.filter((pair) => pair.leaseId === leaseId).map(({ key }) => key);
-  expectSame(`The keys of lease ${leaseId}`, await member.store.attachedKeys(leaseId), wanted);
+  const { outcome, positions } = await during(member, () => member.store.attachedKeys(leaseId));
+  if (outcome.status === 'rejected') throw outcome.reason;
+  const possible = positions.map(({ revision }) =>
+    pairsIn(member.log.model.keysAt(revision), ALL)
+      .filter((pair) => pair.leaseId === leaseId)
+      .map(({ key }) => key),
+  );
+  const found = toPlain(outcome.value);
+  const wanted = possible.find((keys) => isDeepStrictEqual(keys, found)) ?? possible[0];
+  expectSame(`The keys of lease ${leaseId}`, found, wanted);
 }
 
 async function checkHash(member: Member, read: Of<'hash'>): Promise<void> {

@@ -18,7 +18,8 @@ export function checkReach(member: Member, settings: Settings, wallMs: number): 
   const { compactRevision } = member.position;
   const { keptFrom = Infinity, erasedBelow } = member.home;
   const expired = member.log.revisionBy(wallMs - settings.undeleteKeptMs);
-  const mayGiveWay = settings.undeleteKeptMs === 0 || settings.quotaBytes !== undefined;
+  const mayGiveWay =
+    settings.undeleteKeptMs === 0 || (settings.quotaBytes ?? settings.indexBytes) !== undefined;
   const most = Math.min(compactRevision, mayGiveWay ? Infinity : Math.max(keptFrom, expired));
   const least = Math.min(compactRevision, settings.undeleteKeptMs === 0 ? Infinity : erasedBelow);
   expect(

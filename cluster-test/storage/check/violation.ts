@@ -2,17 +2,14 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { toPlain } from '../model/plain';
 
-/** A response that is not the model's. Damage under a running member may explain it. */
-export class WrongResult extends Error {}
-
 export function expect(holds: boolean, otherwise: string): asserts holds {
-  if (!holds) throw new WrongResult(otherwise);
+  if (!holds) throw new Error(otherwise);
 }
 
 /** Compares the store's response with the model's, and names the first field that differs. */
 export function expectSame(what: string, found: unknown, wanted: unknown): void {
   const difference = firstDifference(toPlain(found), toPlain(wanted), '');
-  if (difference !== undefined) throw new WrongResult(`${what} differs${difference}`);
+  if (difference !== undefined) throw new Error(`${what} differs${difference}`);
 }
 
 function firstDifference(found: unknown, wanted: unknown, path: string): string | undefined {

@@ -1,10 +1,13 @@
 /** Stands in for Raft: the commands in their order, each with what the model has made of it. */
+import type { WriteId } from '../../../store/write-id';
 import { Model, type Position } from './model';
 import type { Command, Result } from './plain';
 
 export interface LogEntry {
   readonly index: number;
   readonly command: Command;
+  /** Each write of keys belongs to the latest session, if there is one. */
+  readonly writeId: WriteId | undefined;
   readonly result: Result;
   /** The model after it. */
   readonly position: Position;
@@ -19,6 +22,7 @@ export class Log {
   readonly baseIndex: number;
   readonly #base: Position;
   readonly #entries: LogEntry[] = [];
+  #nextWriteId: WriteId | undefined;
 
   constructor(model = new Model(), baseIndex = 0) {
     this.model = model;
@@ -31,9 +35,14 @@ export class Log {
   }
 
   append(command: Command, wallMs: number): void {
-    const result = this.model.apply(command);
-    const position = this.model.now;
-    this.#entries.push({ index: this.lastIndex + 1, command, result, position, wallMs });
+    const index = this.lastIndex + 1;
+    const result = this.model.apply(command, index);
+    const writeId = ['put', 'txn'].includes(command.kind) ? this.#nextWriteId : undefined;
+    if (writeId !== undefined) this.#nextWriteId = { ...writeId, sequence: writeId.sequence + 1 };
+    if (result.kind === 'openSession') {
+      this.#nextWriteId = { ...result.session, sequence: 1, firstPending: 1 };
+    }
+    this.#entries.push({ index, command, writeId, result, position: this.model.now, wallMs });
   }
 
   entriesAfter(index: number): readonly LogEntry[] {

@@ -12,6 +12,10 @@ export interface Position {
   readonly compactRevision: number;
   readonly leases: ReadonlySet<string>;
   readonly alarms: readonly string[];
+  /** The password hash of each user. */
+  readonly users: Readonly<Record<string, string>>;
+  /** The address of the first member. */
+  readonly address: string;
 }
 
 /** A version of a key, and the revision that replaced or deleted it. That is 0 if none did. */
@@ -26,9 +30,11 @@ interface Revision {
 }
 
 const EMPTY: Revision = { keys: new Map(), events: [] };
+/** What a restore does not keep. */
+const FOUNDED = { alarms: [], address: 'm1:1' } as const;
 
 export class Model {
-  #now: Position = { revision: 1, compactRevision: 0, leases: new Set(), alarms: [] };
+  #now: Position = { ...FOUNDED, revision: 1, compactRevision: 0, leases: new Set(), users: {} };
   #revisions: Revision[] = [EMPTY, EMPTY];
 
   get now(): Position {
@@ -61,23 +67,24 @@ export class Model {
     const revision = position.revision + bump;
     const compactRevision = bump === 0 ? position.compactRevision : revision;
     const unchanged = { keys: this.keysAt(position.revision), events: [] };
-    model.#now = { ...position, revision, compactRevision, alarms: [] };
+    model.#now = { ...position, ...FOUNDED, revision, compactRevision };
     model.#revisions = this.#revisions.slice(0, position.revision + 1);
     while (model.#revisions.length <= revision) model.#revisions.push(unchanged);
     return model;
   }
 
-  apply(command: Command): Result {
+  /** `index` is that of the command's entry. */
+  apply(command: Command, index = 0): Result {
     try {
       this.#checkAlarms(command);
-      return this.#apply(command);
+      return this.#apply(command, index);
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       return { kind: 'failed', revision: this.#now.revision, error: error.message };
     }
   }
 
-  #apply(command: Command): Result {
+  #apply(command: Command, index: number): Result {
     const { revision, leases, alarms } = this.#now;
     switch (command.kind) {
       case 'txn':
@@ -111,7 +118,28 @@ export class Model {
         this.#now = { ...this.#now, alarms: [...others, ...raised] };
         return { kind: 'alarm', revision };
       }
+      case 'auth':
+        this.#changeUser(command.change);
+        return { kind: 'auth', revision };
+      case 'memberMove':
+        this.#now = { ...this.#now, address: command.address };
+        return { kind: 'member', revision };
+      case 'openSession':
+        return {
+          kind: 'openSession',
+          revision,
+          session: { sessionId: index, token: command.token },
+        };
     }
+  }
+
+  #changeUser(change: Extract<Command, { kind: 'auth' }>['change']): void {
+    if (!('user' in change)) throw new Error(`The model has no ${change.kind}`);
+    const { [change.user]: found, ...others } = this.#now.users;
+    const isNew = change.kind === 'userAdd';
+    if (isNew === (found !== undefined)) throw new Rejection('STORE_AUTH_REFUSED');
+    const changed = 'passwordHash' in change && { [change.user]: change.passwordHash };
+    this.#now = { ...this.#now, users: { ...others, ...changed } };
   }
 
   #checkAlarms(command: Command): void {

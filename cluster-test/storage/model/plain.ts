@@ -19,11 +19,14 @@ type Modelled =
   | 'leaseGrant'
   | 'leaseRevoke'
   | 'leaseExpire'
-  | 'alarm';
+  | 'alarm'
+  | 'auth'
+  | 'memberMove'
+  | 'openSession';
 
 export type Command = Plain<Extract<CommandBody, { kind: Modelled }>>;
 export type Result =
-  | Plain<Extract<CommandResult, { kind: Modelled }>>
+  | Plain<Extract<CommandResult, { kind: Modelled | 'member' }>>
   | { readonly kind: 'failed'; readonly revision: number; readonly error: string };
 export type Pair = Plain<kv.KeyValue>;
 export type Range = Plain<kv.KeyRange>;
@@ -35,6 +38,7 @@ export type Operation = Plain<kv.Operation>;
 export type OperationResult = Plain<kv.OperationResult>;
 export type Txn = Plain<kv.Txn>;
 
+export const MEMBER_ID = '0000000000000001';
 export const NO_LEASE = '0000000000000000';
 export const ALL: Range = { start: '', end: undefined };
 

@@ -34,11 +34,12 @@ export function drawPlan(seed: string): Plan {
   const requests = new Requests(random.fork('requests'), shape);
   const chores = [
     ...swarmed(random, choreChoices(random, requests)),
-    ...swarmed(random, hasFaults ? faultChoices(random) : []),
+    ...swarmed(random, hasFaults ? faultChoices(random, requests) : []),
   ];
   const all = [...requestChoices(random, requests), ...chores];
   const commands = [
     ...LEASES.map((leaseId): Command => ({ kind: 'leaseGrant', leaseId, ttlSeconds: 60 })),
+    ...Array.from({ length: 4 }, () => requests.tableChange()),
     ...Array.from({ length: 8 }, () => requests.fill(NO_LEASE)),
   ];
   const length = shape.valueBytesMax === LARGE_VALUE_BYTES ? 45 : 70;
@@ -47,7 +48,8 @@ export function drawPlan(seed: string): Plan {
     const { kind } = steps.at(-1) as Step;
     // A chore or fault often meets the next one, before its effects have passed.
     const isPaired = !['write', 'read', 'watch'].includes(kind) && random.below(3) === 0;
-    const isCrashLoop = kind === 'restart' && random.below(4) === 0;
+    // Only a start reads the small tables and the stored index.
+    const isCrashLoop = (kind === 'restart' || kind === 'revert') && random.below(4) === 0;
     steps.push(...(isCrashLoop ? CRASH_SOON : [choose(random, isPaired ? chores : all)]));
   }
   return { seed, settings: drawSettings(random.fork('settings'), shape), steps };
@@ -59,6 +61,7 @@ function drawSettings(random: Random, { keyCount, valueBytesMax }: Shape): Setti
     isSoleVoter: random.below(2) === 0,
     undeleteKeptMs: random.pick([0, 3_000, 30 * MINUTE_MS, 30 * MINUTE_MS]),
     ...(random.below(4) === 0 && { quotaBytes: dataBytes * random.pick([3, 6, 12]) }),
+    ...(random.below(8) === 0 && { indexBytes: keyCount * random.pick([1, 4]) * KIB }),
     stallShare: random.pick([0, 0.05, 0.3]),
     verifyMsMax: random.pick([0, 300, 3_000]),
     clockStepMsMax: random.pick([0, 0.3, 2]),
@@ -122,7 +125,7 @@ function choreChoices(random: Random, requests: Requests): Choice[] {
   ];
 }
 
-function faultChoices(random: Random): Choice[] {
+function faultChoices(random: Random, requests: Requests): Choice[] {
   const isSo = (): boolean => random.below(2) === 0;
   const ms = (): number => random.pick([200, 1_000, 2_000]);
   const flip = (isCut: boolean): Flip => ({
@@ -135,6 +138,16 @@ function faultChoices(random: Random): Choice[] {
   return [
     [2.5, () => ({ kind: 'restart', isKilled: isSo(), flip: flip(random.below(5) === 0) })],
     [1, () => ({ kind: 'flip', flip: flip(false) })],
+    [
+      2.5,
+      () => ({
+        kind: 'revert',
+        writes: isSo() ? [] : [requests.command(), requests.tableChange(), requests.compaction()],
+        namespaceShare: random.unit(),
+        recordShare: random.unit(),
+        count: random.pick([1, 1, 3, 30]),
+      }),
+    ],
     [
       2,
       () => ({

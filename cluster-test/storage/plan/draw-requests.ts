@@ -1,6 +1,13 @@
 /** Draws the writes and reads of one plan, on the keys and value sizes that its seed has chosen. */
 import type { Random } from '../../../base/ports/random';
-import { ALL, NO_LEASE, type Command, type Compare, type Operation } from '../model/plain';
+import {
+  ALL,
+  MEMBER_ID,
+  NO_LEASE,
+  type Command,
+  type Compare,
+  type Operation,
+} from '../model/plain';
 import type { Range, RangeOrKey, Selection, Txn } from '../model/plain';
 import { valueToken, type Read, type Watch } from './plan';
 
@@ -13,6 +20,7 @@ export interface Shape {
 }
 
 export const LEASES = ['00000000000000a1', '00000000000000a2', '00000000000000a3'];
+const USERS = ['ann', 'bob'];
 const BINARY_ENDS = ['', '\0', '\0\0', '\xff'];
 const TEXT_ENDS = ['', '/', '/x', 'z'];
 
@@ -46,6 +54,23 @@ export class Requests {
       [2.5, () => ({ kind: 'leaseGrant', leaseId, ttlSeconds: 60 })],
       [0.7, () => ({ kind: 'leaseRevoke', leaseId })],
       [0.3, () => ({ kind: 'leaseExpire', term: 1, leaseIds: LEASES.slice(random.below(3)) })],
+      [2, () => this.tableChange()],
+    ]);
+  }
+
+  /** Changes the users, the members or the sessions. */
+  tableChange(): Command {
+    const random = this.#random;
+    const user = random.pick(USERS);
+    const number = ++this.#values;
+    const passwordHash = `hash ${number}`;
+    return random.pick<Command>([
+      { kind: 'auth', change: { kind: 'userAdd', user, passwordHash } },
+      { kind: 'auth', change: { kind: 'userChangePassword', user, passwordHash } },
+      { kind: 'auth', change: { kind: 'userDelete', user } },
+      { kind: 'memberMove', memberId: MEMBER_ID, address: `moved:${number}` },
+      // No plan opens so many that one is evicted.
+      { kind: 'openSession', token: number, sessionsMax: 1_000 },
     ]);
   }
 

@@ -67,6 +67,18 @@ export interface Restart {
   readonly flip?: Flip;
 }
 
+/** What a merge makes of a damaged block: records are gone, or back in an earlier form. */
+export interface Revert {
+  readonly kind: 'revert';
+  /** The records return to what they were before these. Without any, they are lost. */
+  readonly writes: readonly Command[];
+  /** Each namespace is as likely as another. Both shares are below 1. */
+  readonly namespaceShare: number;
+  readonly recordShare: number;
+  /** How many neighbours are affected. */
+  readonly count: number;
+}
+
 /** A copy of the state. `writes` are applied between its pieces. */
 export interface Copy {
   readonly pieceBytes: number;
@@ -80,7 +92,7 @@ export type Step =
   | { readonly kind: 'watch'; readonly watch: Watch }
   | { readonly kind: 'flush'; readonly isAwaited: boolean }
   | { readonly kind: 'wait'; readonly ms: number }
-  /** Waits until sweeps, compaction and the count have ended. */
+  /** Waits until removal has ended, and the index is stored if that is due. */
   | { readonly kind: 'rest' }
   /** With `isDiskFull`, a first attempt must be refused. */
   | { readonly kind: 'erase'; readonly isAwaited: boolean; readonly isDiskFull: boolean }
@@ -95,6 +107,7 @@ export type Step =
   /** With a `bump`, a new cluster is restored from it, and takes over. */
   | ({ readonly kind: 'backup'; readonly bump?: number } & Copy)
   | { readonly kind: 'flip'; readonly flip: Flip }
+  | Revert
   /** `roomBytes` are left beyond the member's floor. If it `isSudden`, a failed write tells it. */
   | {
       readonly kind: 'fullDisk';
@@ -110,6 +123,8 @@ export interface Settings {
   readonly undeleteKeptMs: number;
   /** Undefined leaves room for anything. */
   readonly quotaBytes?: number;
+  /** The index's share of the memory budget. Undefined leaves room for anything. */
+  readonly indexBytes?: number;
   /** The share of the store's steps that stall. */
   readonly stallShare: number;
   /** How long verifying a table after a start may take. */

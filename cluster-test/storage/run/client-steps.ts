@@ -34,7 +34,7 @@ export async function unlessExplained<T>(
     return await work;
   } catch (error) {
     const isExplained =
-      (world.damage !== undefined && hasCode(error, 'STORE_CORRUPT')) ||
+      (world.isDamaged && hasCode(error, 'STORE_CORRUPT')) ||
       (member.hasLackedDescriptors && hasCode(error, 'STORE_OVERLOADED')) ||
       (member.isStopped && hasCode(error, 'STORE_STOPPED'));
     if (!isExplained) throw error;

@@ -8,7 +8,7 @@ import { planRestore, restoreState, type RestorePlan } from '../../../store/back
 import { saveReading } from '../../../store/backup/save';
 import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import type { SnapshotReading } from '../../../store/wire';
-import { expectSame, WrongResult } from '../check/violation';
+import { expectSame } from '../check/violation';
 import { Log } from '../model/log';
 import { ALL } from '../model/plain';
 import type { Copy, Step } from '../plan/plan';
@@ -61,7 +61,7 @@ export async function transfer(
   receiver.home.keptFrom = receiver.position.revision;
   receiver.spawn(receiver.stack.applier.installed());
   await world.close(sender);
-  world.stale = world.damage === undefined ? sender.home : undefined;
+  world.stale = world.isDamaged ? undefined : sender.home;
   world.watches = watches;
   world.serve(receiver);
 }
@@ -78,7 +78,7 @@ async function sendFiles(
   } catch (error) {
     const isExplained =
       (step.isReceiverTight && hasCode(error, 'STORE_NO_SPACE')) ||
-      (world.damage !== undefined && hasCode(error, 'STORE_CORRUPT')) ||
+      (world.isDamaged && hasCode(error, 'STORE_CORRUPT')) ||
       // The sender's engine may still be moving after a shortage.
       ((sender.hasLackedDescriptors || sender.disk.hasRejectedWrite) &&
         hasCode(error, 'STORE_STOPPED'));
@@ -168,7 +168,7 @@ async function saveChecked(
   } catch (error) {
     assert(!existsSync(path), 'a failed backup leaves no file');
     if (error === exportError || !hasCode(error, 'STORE_CORRUPT')) throw error;
-    throw new WrongResult('The records of a backup do not match each other', { cause: error });
+    throw new Error('The records of a backup do not match each other', { cause: error });
   }
 }
 

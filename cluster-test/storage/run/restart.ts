@@ -22,15 +22,15 @@ export async function restart(
     old.disk.lift();
   } else await world.close(old);
   world.watches = [];
-  if (flip !== undefined) world.flip(root, flip, 'atRest');
+  if (flip !== undefined) world.flip(root, flip);
   const tuning =
     tuningSeed === undefined ? old.home.tuning : drawTuning(new SeededRandom(tuningSeed));
   const member = await world.wait(world.open({ ...old.home, root, tuning }), 'a start');
   const { index } = member.state.applied();
   const { home, position } = member;
   // Without its record of what it retains, a member keeps only what it applies from now on.
-  if (isKilled || flip) home.keptFrom &&= Math.max(home.keptFrom, position.revision);
-  const least = isKilled || flip ? durableIndex : old.state.applied().index;
+  if (isKilled || world.isDamaged) home.keptFrom &&= Math.max(home.keptFrom, position.revision);
+  const least = isKilled || world.isDamaged ? durableIndex : old.state.applied().index;
   world.serve(member);
   expect(index >= least, `The member starts at index ${index}, although ${least} was durable`);
 }

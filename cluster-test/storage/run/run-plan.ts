@@ -1,19 +1,17 @@
 /**
  * Runs a plan, and judges each failure of a member by the faults that were injected:
  *
- *   corruption after a flipped bit ........... the member is rebuilt. A sole voter must not exit.
- *   a wrong result after one while running ... the member must report corruption, and is rebuilt
+ *   corruption after damage .................. the member is rebuilt. A sole voter must not exit.
  *   a table that cannot be opened ............ the member is restarted, if descriptors were lacking
- *   anything else ............................ the run fails
+ *   anything else, such as a wrong result .... the run fails
  */
 import { hasCode } from '../../../base/error';
 import { isShortage } from '../../../store/engine/level/errors';
 import { checkReach } from '../check/retained';
-import { WrongResult } from '../check/violation';
-import { ALL } from '../model/plain';
+import { checkTables } from '../check/tables';
+import { ALL, MEMBER_ID } from '../model/plain';
 import type { Plan, Read, Step } from '../plan/plan';
 import { Exit } from '../subject/member';
-import { MEMBER_ID } from '../subject/stack';
 import { write } from './client-steps';
 import { restart } from './restart';
 import { runStep } from './steps';
@@ -21,8 +19,6 @@ import { World } from './world';
 
 /** For so many steps, a sole voter serves what it can read before it is rebuilt. */
 const DAMAGED_STEPS = 8;
-/** Within this time, a scrub has begun. */
-const SCRUB_PERIOD_MS = 80 * 60_000;
 
 const EVERYTHING: readonly Read[] = [
   { kind: 'pages', range: ALL, revision: 0, limit: 50 },
@@ -51,7 +47,7 @@ export async function runPlan(plan: Plan, directory: string): Promise<void> {
       damagedSteps = world.member.hasFoundDamage ? damagedSteps + 1 : 0;
       if (damagedSteps > DAMAGED_STEPS) await awaitReaction(world).then(() => rebuild(world));
     }
-    if (world.damage === undefined) {
+    if (!world.isDamaged) {
       await world.wait(
         world.member.state.checks.scrub(() => Promise.resolve()),
         'a scrub',
@@ -67,6 +63,7 @@ async function runJudged(world: World, step: Step): Promise<void> {
   try {
     await runStep(world, step);
     checkReach(world.member, world.settings, world.clock.wallMs());
+    checkTables(world.member);
   } catch (error) {
     await recover(world, error).catch((next: unknown) => {
       // A start after a shortage can meet damage.
@@ -78,20 +75,16 @@ async function runJudged(world: World, step: Step): Promise<void> {
 
 /** Rethrows a failure that no injected fault explains. */
 async function recover(world: World, failure: unknown): Promise<void> {
-  const { member, damage, settings } = world;
+  const { member, isDamaged, settings } = world;
   const cause = failure instanceof Exit ? failure.cause : failure;
   world.liftFault();
   if (member.hasLackedDescriptors && failure instanceof Exit && isShortage(cause, 'descriptors')) {
     return restart(world, { kind: 'restart', isKilled: true });
   }
-  if (damage === undefined) throw failure;
-  if (isCorruption(cause)) {
-    // After a failed write it opens LevelDB again, which can fail as a start does.
-    const mayExit = !settings.isSoleVoter || member.disk.hasRejectedWrite;
-    if (failure instanceof Exit && !failure.isForWrite && !mayExit) throw failure;
-  } else if (damage === 'atRest') throw failure;
-  else if (failure instanceof WrongResult) await awaitReport(world, failure);
-  else throw failure;
+  if (!isDamaged || !isCorruption(cause)) throw failure;
+  // After a failed write it opens LevelDB again, which can fail as a start does.
+  const mayExit = !settings.isSoleVoter || member.disk.hasRejectedWrite;
+  if (failure instanceof Exit && !failure.isForWrite && !mayExit) throw failure;
   await rebuild(world);
 }
 
@@ -107,18 +100,6 @@ function awaitReaction(world: World): Promise<void> {
 function isCorruption(error: unknown): boolean {
   const code = error instanceof Error ? (Reflect.get(error, 'code') as unknown) : undefined;
   return hasCode(error, 'STORE_CORRUPT') || code === 'LEVEL_CORRUPTION';
-}
-
-/** The manual allows a wrong result until the member's checks have found the damage. */
-async function awaitReport(world: World, wrong: WrongResult): Promise<void> {
-  const { member, clock } = world;
-  const isReported = (): boolean => {
-    clock.advance(SCRUB_PERIOD_MS);
-    return member.hasFoundDamage || member.hasExited;
-  };
-  await world.until(isReported, 'a report of the damage', []).catch(() => {
-    throw new Error('A wrong result was followed by no report of corruption', { cause: wrong });
-  });
 }
 
 async function rebuild(world: World): Promise<void> {

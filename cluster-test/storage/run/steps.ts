@@ -8,6 +8,7 @@ import { takeDescriptors } from '../subject/shortages';
 import { read, unlessExplained, watch, write } from './client-steps';
 import { backUp, transfer } from './copies';
 import { restart } from './restart';
+import { revert } from './revert';
 import type { World } from './world';
 
 /** A further watch ends the oldest. */
@@ -47,8 +48,10 @@ export async function runStep(world: World, step: Step): Promise<void> {
       return backUp(world, step);
     case 'flip':
       world.liftFault();
-      world.flip(member.home.root, step.flip, 'whileRunning');
+      world.flip(member.home.root, step.flip);
       return;
+    case 'revert':
+      return revert(world, step);
     case 'fullDisk':
       member.home.keptFrom = undefined;
       world.injectFor(step.ms, () => {
@@ -71,8 +74,8 @@ export async function rest(world: World): Promise<void> {
   const { member } = world;
   await world.wait(member.idle(), 'the running requests');
   const isDone = (): boolean => {
-    const { sweeper, removal, counter } = member.state;
-    return !sweeper.isDue && !sweeper.hasPiece && !removal.isHistoryDue && !counter.isDue;
+    const { removal, indexStore } = member.state;
+    return !removal.isHistoryDue && !indexStore.isDue;
   };
   await world.until(() => member.hasFoundDamage || isDone(), 'the background work');
   const areCaughtUp = (): boolean => world.watches.every((each) => each.isCaughtUp);
@@ -109,7 +112,7 @@ async function erase(world: World, isAwaited: boolean): Promise<void> {
   if ((await world.wait(unlessExplained(world, member, erasing), 'an erasure')) !== true) return;
   member.home.erasedBelow = compactRevision;
   member.home.keptFrom &&= Math.max(member.home.keptFrom, member.position.compactRevision);
-  if (!isAwaited || world.damage !== undefined) return;
+  if (!isAwaited || world.isDamaged) return;
   const revision = (): number => member.defragmentedRevision ?? -1;
   await world.until(() => revision() >= compactRevision, '"defragmented"');
   checkErased(member, revision());

@@ -30,8 +30,8 @@ export class World {
   /** The stopped sender of the last transfer. */
   stale: Home | undefined;
   watches: WatchCheck[] = [];
-  /** The worst flipped bit since the last rebuild. */
-  damage: 'atRest' | 'whileRunning' | undefined;
+  /** Whether a table or a record was damaged since the last rebuild. */
+  isDamaged = false;
   readonly #directory: string;
   readonly #random: Random;
   readonly #removeTaps: () => void;
@@ -91,7 +91,7 @@ export class World {
   /** Replaces all members by one without damage, which applies the whole log. */
   async rebuild(): Promise<void> {
     await this.discardAll();
-    this.damage = undefined;
+    this.isDamaged = false;
     rmSync(join(this.#directory, DAMAGE_NOTE), { force: true });
     this.stale = undefined;
     const home = this.newHome();
@@ -134,11 +134,11 @@ export class World {
     return this.wait(met, what, members).finally(() => (isOver = true));
   }
 
-  flip(root: string, flip: Flip, when: NonNullable<World['damage']>): void {
+  flip(root: string, flip: Flip): void {
     // First, since LevelDB's thread may meet the bit at once.
     writeFileSync(join(this.#directory, DAMAGE_NOTE), '');
-    if (flipBit(root, flip) && this.damage !== 'whileRunning') this.damage = when;
-    if (this.damage === undefined) rmSync(join(this.#directory, DAMAGE_NOTE));
+    if (flipBit(root, flip)) this.isDamaged = true;
+    if (!this.isDamaged) rmSync(join(this.#directory, DAMAGE_NOTE));
   }
 
   /** Starts a shortage in place of any earlier one. `begin` returns how to end it. */

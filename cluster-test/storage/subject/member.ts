@@ -138,11 +138,6 @@ export class Member {
 
   write(command: Command): void {
     this.log.append(command, this.#options.clock.wallMs());
-    const body = toBytes<CommandBody>(command);
-    if (body.kind !== 'deleteRange' || 'key' in body.range || this.isStopped) return;
-    // As a proposer does (S76), but beside the apply. A failure that matters fails the apply too.
-    const { counter } = this.state;
-    if (!counter.isBuilt) this.spawn(counter.readRange(body.range).catch(() => undefined));
   }
 
   /** Resolves when it has applied the log. If it exits instead, only {@link failure} says so. */
@@ -228,10 +223,10 @@ export class Member {
 
 function readsKeys({ command, result }: LogEntry): boolean {
   const isUnderAlarm = result.kind === 'failed' && result.error === 'STORE_CORRUPT';
-  return !isUnderAlarm && !['alarm', 'compact', 'leaseGrant'].includes(command.kind);
+  return !isUnderAlarm && ['put', 'deleteRange', 'txn'].includes(command.kind);
 }
 
-function encode({ index, command }: LogEntry): Entry {
-  const data = encodeFencedCommand(1, REQUEST_ID, toBytes<CommandBody>(command));
+function encode({ index, command, writeId }: LogEntry): Entry {
+  const data = encodeFencedCommand(1, REQUEST_ID, toBytes<CommandBody>(command), { writeId });
   return { index, term: 1, kind: 'normal', data } as Entry;
 }

@@ -18,10 +18,10 @@ import { ReplicaState } from '../../../store/replica/replica-state';
 import type { BatchResult } from '../../../store/state';
 import { ScriptedProposer } from '../../../store/test-support/scripted-proposer';
 import type { StoreTuning } from '../../../store/tuning';
+import { MEMBER_ID } from '../model/plain';
 import type { Settings } from '../plan/plan';
 
 export const CLUSTER_ID = '00000000000000c1';
-export const MEMBER_ID = '0000000000000001';
 const OPEN_FILES_LIMIT = openFilesLimit();
 
 /** The cluster's members. Only the first exists. */
@@ -127,6 +127,7 @@ function startParts(state: ReplicaState, engines: OverlayEngineSet, options: Sta
     memberId: MEMBER_ID,
     location: root,
     quotaBytes: settings.quotaBytes ?? QUOTA_BYTES,
+    indexBytes: settings.indexBytes ?? Infinity,
     undeleteKeptMs: settings.undeleteKeptMs,
     otherCopies: otherCopiesFinder({ engines, disk }),
     isLeader: () => true,
