@@ -99,7 +99,8 @@ export class WorkloadClient {
     if (chance < 17) return this.#put();
     if (chance < 25) return this.#increment();
     if (chance < 50) return this.#optimisticPut(NO_ID);
-    if (chance < 58) return this.#optimisticDelete();
+    if (chance < 56) return this.#optimisticDelete();
+    if (chance < 58) return this.#deleteRange();
     if (chance < 70) return this.#get();
     if (chance < 80) return this.#serializableGet();
     if (chance < 86) return this.#list(false);
@@ -206,6 +207,25 @@ export class WorkloadClient {
       this.#known.delete(key);
       return { kind: 'done', revision: result.revision };
     });
+  }
+
+  /** Deletes all keys, or those that share a first digit. */
+  async #deleteRange(): Promise<void> {
+    const prefix = this.#key().slice(0, 1 + this.#random.below(2));
+    const range = { start: utf8(prefix), end: utf8(`${prefix}~`) };
+    const success = [{ kind: 'deleteRange', range, withPrevious: true } as const];
+    const { revision, results } = await this.#kv.txn({ compare: [], success, failure: [] });
+    const previous = results[0]?.kind === 'deleteRange' ? results[0].previous : [];
+    const found = new Map(previous.map((each) => [fromUtf8(each.key), seenState(each)]));
+    const before = found.size > 0 ? revision - 1 : revision;
+    const { truth, swarm } = this.#cluster;
+    for (let i = 0; i < swarm.keys; i++) {
+      const key = `k${i}`;
+      if (!key.startsWith(prefix)) continue;
+      truth.checkState('a previous value', before, key, found.get(key));
+      truth.checkState('a deleted key', revision, key, undefined);
+    }
+    this.#saw(revision);
   }
 
   #conflict(

@@ -1,8 +1,8 @@
 /**
  * Cuts the power of all members at once, at every engine event in turn (S4). There is one short run
  * for each write and flush of each member's engines, covering the first start, log releases,
- * compactions and a snapshot installation. Acknowledged writes must survive, and every member must
- * restart without an operator.
+ * compactions, the storing of the index and a snapshot installation. Acknowledged writes must
+ * survive, and every member must restart without an operator.
  */
 import { RAFT_DEFAULTS } from '../../../raft';
 import type { Fault } from './fault';
@@ -30,6 +30,7 @@ const SWARM: Swarm = {
   walSegmentBytes: 16 * 1024,
   walBatchEntriesMax: 512,
   retention: { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1_000 },
+  hasTinyIndex: true,
   historyKeptMs: 0,
   undeleteKeptMs: 0,
   flushEveryEntries: 10,

@@ -114,6 +114,8 @@ export interface Swarm {
   readonly snapshotStream?: Partial<SnapshotStreamSettings>;
   /** Whether snapshots are sent as files (S74). Absent in older schedules. */
   readonly sendsFiles?: boolean;
+  /** Whether each start draws low thresholds for its index. Absent in older schedules. */
+  readonly hasTinyIndex?: boolean;
   readonly historyKeptMs: number;
   readonly undeleteKeptMs: number;
   /** Intervals of lease checkpoints and watch progress notifications. Absent in older schedules. */
@@ -191,6 +193,7 @@ function drawEverything(random: Random, wanted: Swarm['pace'] | undefined): Swar
     retention: drawRetention(random.fork('retention')),
     snapshotStream: drawSnapshotStream(random.fork('snapshot stream')),
     sendsFiles: random.fork('files').below(2) === 0,
+    hasTinyIndex: random.fork('index').below(3) > 0,
     historyKeptMs: draw.pick([0, 1_000, 5_000, 300_000]),
     undeleteKeptMs: random.fork('undelete').pick([0, 3_000, 3_600_000]),
     periods: drawPeriods(random.fork('periods')),

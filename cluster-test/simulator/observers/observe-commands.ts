@@ -1,8 +1,6 @@
 /** Reports the effects of an applied batch's commands to the checkers. */
 import type { LeaseTimes } from '../../fault-injection/check/lease-times';
 import type { RaftObserver } from '../../fault-injection/check/raft-observer';
-import type { Timeline } from '../../fault-injection/check/timeline';
-import { eventRecordOf } from '../../fault-injection/load/stored-text';
 import type { Simulator } from '../../../base/test-support/simulator/simulator';
 import type { ObservedMember } from './observed-member';
 import type { AppliedBatch } from './taps';
@@ -12,17 +10,12 @@ export interface CommandObservers {
   readonly simulator: Simulator;
   readonly raft: RaftObserver;
   readonly leases: LeaseTimes;
-  readonly timeline: Timeline;
   readonly members: readonly ObservedMember[];
 }
 
-/** Reports each change, each request that took effect, each lease's start and end, and log ids. */
+/** Reports each request that took effect, each lease's start and end, and log ids. */
 export function observeCommands(observers: CommandObservers, batch: AppliedBatch): void {
-  const { simulator, raft, leases, timeline, members } = observers;
-  for (const { revision, events } of batch.outcome.changes) {
-    if (revision <= timeline.revision) continue;
-    for (const event of events) timeline.add(eventRecordOf('', simulator.nowMs, event));
-  }
+  const { simulator, raft, leases, members } = observers;
   batch.entries.forEach(({ command, index }, i) => {
     const result = batch.outcome.results[i];
     if (command === undefined || result === undefined) return;

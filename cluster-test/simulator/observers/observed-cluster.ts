@@ -30,7 +30,7 @@ import {
   type ObservedMember,
 } from './observed-member';
 import { observeCommands } from './observe-commands';
-import { seenEvents } from './seen-values';
+import { observeRevisions } from './observe-revisions';
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { engineOptions, flushUnlessDamaged } from '../simulated-engine';
 import { SimNetwork } from '../../../base/test-support/simulator/sim-network';
@@ -170,7 +170,7 @@ export class ObservedCluster implements TapSink {
         peers: peersOf(this.members.slice(0, this.#isJoiner(member) ? undefined : swarm.size)),
         isJoining: this.#isJoiner(member),
         raft: member.name === swarm.hasty ? hasty(swarm.raft) : swarm.raft,
-        ...limitsOf(swarm),
+        ...limitsOf(swarm, simulator.random.fork(`${member.name} limits ${member.lives}`)),
         ...own,
       },
       clock: process.clock,
@@ -359,9 +359,7 @@ export class ObservedCluster implements TapSink {
         this.configurations.mayCommit(at, holds),
       );
     }
-    for (const { revision, events } of outcome.changes) {
-      this.truth.learn(memberId, revision, seenEvents(events));
-    }
+    observeRevisions(this, { memberId, state, outcome });
     observeCommands(this, batch);
     this.note(`${member.name} ${outcome.appliedIndex} ${outcome.revision}`);
     if (member.node !== undefined) this.#look(member, member.node);

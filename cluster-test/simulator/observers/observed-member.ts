@@ -1,16 +1,19 @@
 /** The per-member state and settings of a simulated run. */
 import type { Logger } from '../../../base/ports/logger';
+import type { Random } from '../../../base/ports/random';
 import type { RaftNode, RaftSettings } from '../../../raft';
 import { decodeBatch } from '../../../raft/transport/codec';
 import type { MemoryEngineSet } from '../../../store/engine';
 import type { Replica, ReplicaConfig } from '../../../store/replica';
 import type { StateStore } from '../../../store/state';
 import { observeRebuilds } from '../../../store/test-support/observe-rebuilds';
+import type { StoreTuning } from '../../../store/tuning';
 import {
   SNAPSHOT_BEGUN,
   snapshotKey,
   type MemberPosition,
 } from '../../fault-injection/check/catch-up-check';
+import { drawTuning } from '../../fault-injection/harness/draw-tuning';
 import type { Swarm } from '../faults/swarm';
 import type { Injuries } from './endings';
 import type { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
@@ -18,8 +21,6 @@ import type { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 
 /** Limit on members per run; each costs a disk, an engine and a log. */
 export const MEMBERS_MAX = 24;
-/** The observers need the events of every revision, which a sweep does not list. */
-const WITHOUT_SWEEPS = { keysMax: 100_000, bytesMax: 100_000_000 };
 
 /** One member; its disk and engines outlive its processes. */
 export interface ObservedMember {
@@ -152,8 +153,15 @@ export function asksForNothing(frame: Uint8Array): boolean {
   return decodeBatch(frame).messages.every(({ kind }) => kind !== 'propose');
 }
 
-/** The limits and periods that a swarm gives every replica. */
-export function limitsOf(swarm: Swarm): Partial<ReplicaConfig> {
+/** Thresholds at which a few keys split pages, make a large delete, and have their index stored. */
+function drawIndexTuning(random: Random): Partial<StoreTuning> {
+  const { index, storedIndex, compactionSlice, batchLimits } = drawTuning(random);
+  const keysMax = random.pick([1, 2, batchLimits.keysMax]);
+  return { index, storedIndex, compactionSlice, batchLimits: { ...batchLimits, keysMax } };
+}
+
+/** The limits and periods that a swarm gives a replica. `random` is for those of its own. */
+export function limitsOf(swarm: Swarm, random: Random): Partial<ReplicaConfig> {
   return {
     walSegmentBytes: swarm.walSegmentBytes,
     walBatchEntriesMax: swarm.walBatchEntriesMax,
@@ -164,8 +172,8 @@ export function limitsOf(swarm: Swarm): Partial<ReplicaConfig> {
     sessionsMax: swarm.sessionsMax,
     ...swarm.periods,
     tuning: {
+      ...(swarm.hasTinyIndex === true && drawIndexTuning(random)),
       ...(swarm.sendsFiles === true && { filesBytesMin: 0 }),
-      ...(swarm.leases !== undefined && { batchLimits: WITHOUT_SWEEPS }),
       ...(swarm.flushEveryEntries > 0 && { flushEntries: swarm.flushEveryEntries }),
     },
   };
