@@ -69,8 +69,7 @@ function checkReads(time: DamageTime, events: readonly MemberEvent[]): Violation
     if (event.result === 'neverWritten') {
       return new Violation(SALVAGE, `${event.key} had a value that was never written to it`);
     }
-    // Under a running member, damage can hide a key or expose its older value.
-    if (event.result === 'staleOrMissing' && time === 'atRest') {
+    if (event.result === 'staleOrMissing') {
       return new Violation(SALVAGE, `${event.key} was missing or stale, without an error`);
     }
   }

@@ -101,8 +101,8 @@ t.test('the alarm is due once the member has found the damage', (t) => {
   t.end();
 });
 
-t.test('a read of a damaged member is right or fails, or is stale if it was running', (t) => {
-  t.equal(running(SERVING, read('staleOrMissing')), undefined);
+t.test('a read of a damaged member is right or fails', (t) => {
+  t.equal(running(SERVING, read('staleOrMissing')), SALVAGE);
   t.equal(atRest(SERVING, read('staleOrMissing')), SALVAGE);
   t.equal(running(SERVING, read('neverWritten')), SALVAGE);
   t.end();

@@ -61,58 +61,41 @@ const LOW: Ranges<StoreTuning> = {
   flushEntries: [8, 512],
   sameIndexFlushBytesMin: [KIB, 16 * KIB],
   journalTrimRecords: FEW,
-  cacheBytes: BYTES,
-  searchedKeysMax: FEW,
-  rangeLoadsSkipped: [0, 4],
-  prefetch: { slowMs: [0, 1], keys: FEW, bytes: BYTES },
   turnBytes: [64, 64 * KIB],
-  sweep: {
-    sweepsMax: [1, 8],
-    rangesMax: FEW,
-    pieceBytesMin: BYTES,
-    spacePollMs: [10, 100],
-    mergeWaitMs: [0, 5],
-    yieldingMax: FEW,
-  },
   compactionSlice: { changesMin: FEW, changesMax: SOME },
-  countedBytesMax: [0, 4 * KIB],
-  countBlocks: {
-    keysMax: [2, 24],
-    newKeys: FEW,
-    mergedKeysMax: FEW,
-    storedBytes: [16, KIB],
-    replayedMax: [0, 512],
+  index: {
+    pageKeys: [2, 24],
+    pageKeyBytes: [1, 256],
+    chunkEntries: [2, 64],
+    deletedPerTurn: SOME,
+    prunedPages: [1, 4],
   },
-  hotBlocks: { stalePerKey: [0, 2], staleMin: FEW, halfLife: [8, 1_024], keyBytesMax: [4, 64] },
-  countSlice: { keys: [1, 32], firstKeys: [1, 8], ms: [0, 2] },
-  countEdgeKeys: [0, 32],
-  scanChunk: { records: SOME, recordsMax: SOME },
-  lookupChunk: { leading: [1, 4], records: FEW, bytes: BYTES },
-  changeIndexBytes: [0, 256 * KIB],
-  changeIndex: { segments: FEW, searchedKeys: SOME },
-  historyScan: {
-    runRecords: [1, 4],
-    runBytes: BYTES,
-    loggedPerKey: [0, 64],
-    stretches: FEW,
-    records: SOME,
-    heldMax: SOME,
+  storedIndex: {
+    changeBytes: [0, KIB],
+    replayedBytesMin: BYTES,
+    replayedFactor: [0, 2],
+    stopBytesMin: BYTES,
+    partBytes: [64, 16 * KIB],
   },
-  pastLookups: SOME,
+  rangeChunk: { records: SOME, bytes: BYTES },
+  lookups: {
+    syncRecords: [0, 16],
+    applySyncRecords: [0, 16],
+    syncMs: [0, 2],
+    runRecords: [2, 16],
+    runGap: [1, 8],
+  },
   eventSlice: { bytesMax: BYTES, eventsMax: SOME },
-  eventChunk: { first: FEW, records: SOME },
-  eventTurn: { lookups: FEW, bytes: BYTES },
-  recentRevisions: [0, 32],
+  eventScanBytes: BYTES,
+  changeChunk: { first: FEW, records: SOME },
   retainedPageChanges: SOME,
   sizesPage: { records: SOME, keyBytes: [1, KIB], valueBytes: BYTES },
-  exportChunk: { bytes: [64, 64 * KIB], bytesMin: [1, KIB], recordsMax: [2, 256] },
-  exportEstimateBytes: [KIB, 64 * KIB],
   exportSkippedBytes: [256, 64 * KIB],
   filesBytesMin: [0, 16 * KIB],
   bulkBatchBytes: [256, 64 * KIB],
   wasteBytesMin: BYTES,
   idleFlushBytesMin: [KIB, 64 * KIB],
-  retained: { reserveBytes: BYTES, passBytesMin: BYTES, saveEveryMs: [1, 10_000] },
+  retained: { reserveBytes: BYTES, saveEveryMs: [1, 10_000] },
   hashInterval: SOME,
   budget: { pausePerWork: [0, 4], bytesPerSecondMin: [256 * KIB, 4096 * KIB], pauseMsMax: [1, 20] },
   jobDelayFactor: [1, 1],
@@ -128,15 +111,12 @@ const COSTLY = new Set([
   'unsyncedBytesMax',
   'journalTrimRecords',
   'compactionSlice',
-  'scanChunk',
-  'lookupChunk',
-  'pastLookups',
+  'rangeChunk',
   'eventSlice',
-  'eventChunk',
-  'eventTurn',
+  'eventScanBytes',
+  'changeChunk',
   'retainedPageChanges',
   'sizesPage',
-  'exportChunk',
 ]);
 
 /** How often a threshold has a low value. Half of the others have their default. */
@@ -145,7 +125,7 @@ const LOW_SHARE = { usual: 0.8, costly: 0.15 } as const;
 /** Thresholds for one store. Each has its own stream, so a new one leaves the others of a seed. */
 export function drawTuning(random: Random): StoreTuning {
   const tuning = drawGroup(LOW, DEFAULT_TUNING, random, LOW_SHARE.usual) as StoreTuning;
-  const { headroom, countBlocks } = tuning;
+  const { headroom } = tuning;
   return {
     ...tuning,
     // A member that is above one level of free space must be above the lower ones.
@@ -154,14 +134,6 @@ export function drawTuning(random: Random): StoreTuning {
       lowBytes: headroom.lowBytes,
       resumeBytes: Math.max(headroom.resumeBytes, 2 * headroom.lowBytes),
     },
-    // A new or a merged block must not be due to be split.
-    countBlocks: {
-      ...countBlocks,
-      newKeys: Math.min(countBlocks.newKeys, Math.floor(countBlocks.keysMax / 2)),
-      mergedKeysMax: Math.min(countBlocks.mergedKeysMax, countBlocks.keysMax),
-    },
-    // With a low `slowedTables`, every slice of a few keys pays this pause.
-    sweep: { ...tuning.sweep, mergeWaitMs: Math.min(tuning.sweep.mergeWaitMs, 5) },
     jobDelayFactor: random.fork('jobs').pick([1, 0.3, 0.1]),
   };
 }

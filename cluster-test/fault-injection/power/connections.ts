@@ -1,4 +1,4 @@
-/** Three requests, implemented for each interface that a power-cut trial tests. */
+/** Four requests, implemented for each interface that a power-cut trial tests. */
 import type { ChildProcess } from 'node:child_process';
 import type { StoreClient } from '../../../store/client';
 import { keysOf, type Batch, type Stored } from './ledger';
@@ -8,6 +8,8 @@ export interface Requests {
   /** Resolves with the revision. */
   put(batch: Batch): Promise<number>;
   delete(prefix: string): Promise<unknown>;
+  /** Compacts the history up to a revision. */
+  compact(revision: number): Promise<unknown>;
   /** A linearizable read at one revision. */
   list(prefix: string): Promise<readonly Stored[]>;
 }
@@ -34,6 +36,7 @@ export function storeConnection(store: StoreClient): Connection {
       return (await store.txn({ success })).revision;
     },
     delete: (prefix) => store.delete({ prefix }),
+    compact: (revision) => store.compact(revision),
     list: async (prefix) => {
       const found: Stored[] = [];
       for await (const { key, value, modRevision } of store.iterate({ prefix })) {
@@ -71,6 +74,7 @@ export function etcdConnection(url: string): Connection {
       return Number((await call('txn', { success })).header.revision);
     },
     delete: (prefix) => call('deleterange', range(prefix)),
+    compact: (revision) => call('compaction', { revision }),
     list: async (prefix) => {
       const { kvs = [] } = await call('range', range(prefix));
       return kvs.map((kv) => ({
@@ -105,6 +109,7 @@ export function workerConnection(child: ChildProcess): Connection {
   return {
     put: (batch) => call('put', batch),
     delete: (prefix) => call('delete', prefix),
+    compact: (revision) => call('compact', revision),
     list: (prefix) => call('list', prefix),
   };
 }

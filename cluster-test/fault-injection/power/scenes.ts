@@ -36,7 +36,7 @@ const RECOVERY_TRAPS = [
 ] as const;
 /** A member that has crashed in five starts suspects its state (S7). */
 const REPEATED_STARTS = 6;
-/** 48 × 125 keys are three times what the store deletes in one batch. */
+/** 48 × 125 keys are three times the most that the store deletes one by one. */
 const LARGE = { batches: 48, count: 125, value: 'v'.repeat(100) };
 /** A store has released its log after 36 MiB, and the Raft library after 50 entries. */
 const OUTRUN_STEPS = 72;
@@ -152,8 +152,11 @@ async function flush(trial: Trial, load: Load): Promise<void> {
   );
 }
 
-/** A member that keeps writing its state after the last request, a large delete, is sweeping. */
+/** Cuts the cleanup after a large delete and a compaction: storing the index, and the removal. */
 async function sweep(trial: Trial, load: Load): Promise<void> {
+  await trial.kill(trial.machines);
+  trial.retainsHistory = false;
+  await trial.recover();
   const victims = drawVictims(trial);
   const { batches, count, value } = LARGE;
   const prefix = `${CHECKED}large/`;
@@ -162,15 +165,18 @@ async function sweep(trial: Trial, load: Load): Promise<void> {
     batches,
   );
   const connections = victims.flatMap((each) => trial.connectionsTo(each));
-  // A victim that still applied these writes would spring its trap before the sweep.
-  await Promise.allSettled(connections.map((each) => each.list('/empty/')));
   const requests = trial.random.pick(connections);
-  // An election may leave its outcome unknown, which the ledger allows for.
-  const phase = await load.delete(requests, prefix).then(
-    (): Phase => 'sweep',
-    (): Phase => 'other',
-  );
-  arm(trial, victims, 'write*/state/*', 60);
+  const compact = async (): Promise<Phase> => {
+    await load.delete(requests, prefix);
+    const revision = await requests.put({ prefix: '/ballast/', count: 1, value });
+    // A victim that still applied these writes would spring its trap before the cleanup.
+    await Promise.all(connections.map((each) => each.list('/empty/')));
+    await requests.compact(revision);
+    return 'sweep';
+  };
+  // An election may leave an outcome unknown, which the ledger allows for.
+  const phase = await compact().catch((): Phase => 'other');
+  arm(trial, victims, 'write*/state/*', 6);
   await cutAtTrap(trial, victims, phase);
 }
 

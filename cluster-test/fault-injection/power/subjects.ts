@@ -21,6 +21,8 @@ export interface Placement {
   readonly clientAddress: string;
   /** The address of each member, by name. */
   readonly members: Readonly<Record<string, string>>;
+  /** False turns off a command's retained history, which delays the removal of records. */
+  readonly retainsHistory: boolean;
 }
 
 /** A command or library. Commands are the arguments of Node.js. */
@@ -57,6 +59,10 @@ function noRetainedLog({ build }: Placement): readonly string[] {
   return build === packageRoot() ? ['--retained-log-bytes=0'] : [];
 }
 
+function retentionFlags({ retainsHistory }: Placement): readonly string[] {
+  return retainsHistory ? [] : ['--undelete-retention=0'];
+}
+
 /** `connectStore` would discover the other members, and fail over to them. */
 function pinnedConnection(network: Network, address: string): Connection {
   const clock = new RealClock();
@@ -85,6 +91,7 @@ const REPLICA: Subject = {
       '--cluster-id=00000000000000aa',
       '--insecure-plaintext',
       '--profile=up',
+      ...retentionFlags(place),
       ...noRetainedLog(place),
     ),
   connect: ({ address, directory: dataDir }) => [
@@ -104,7 +111,15 @@ const UP: Subject = {
   isStore: true,
   isSupervisor: true,
   ready: /without an API server/,
-  command: (place) => keelson(place, 'up', ...upFlags(place), '--apiservers=0', '--no-restart'),
+  command: (place) =>
+    keelson(
+      place,
+      'up',
+      ...upFlags(place),
+      ...retentionFlags(place),
+      '--apiservers=0',
+      '--no-restart',
+    ),
   connect: ({ directory }) => {
     const { network, members } = openStoreAccess({ dataDir: directory });
     return members.map(({ address }) => pinnedConnection(network, address));
@@ -139,6 +154,7 @@ const ETCD: Subject = {
       `--advertise-client-urls=http://${place.clientAddress}`,
       '--heartbeat-interval=50',
       '--election-timeout=500',
+      ...retentionFlags(place),
       ...noRetainedLog(place),
     ),
   connect: ({ clientAddress }) => [etcdConnection(`http://${clientAddress}`)],

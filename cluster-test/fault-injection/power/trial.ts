@@ -62,6 +62,8 @@ export class Trial {
   readonly ledger = new Ledger();
   /** Below the root of each disk. It has two levels, because both must become durable. */
   dataPath = 'lib/data';
+  /** See `Placement`. It takes effect at a member's next start. */
+  retainsHistory = true;
   readonly #options: TrialOptions;
   readonly #members: Readonly<Record<string, string>>;
   readonly #servers = new Map<
@@ -96,6 +98,7 @@ export class Trial {
       address: this.#address(2 * index),
       clientAddress: this.#address(2 * index + 1),
       members: this.#members,
+      retainsHistory: this.retainsHistory,
     };
   }
 

@@ -58,6 +58,7 @@ async function startRaft({ startRaftNode }: typeof RaftLibrary): Promise<Request
   return {
     put: (batch) => node.propose(batch),
     delete: (prefix) => node.propose(prefix),
+    compact: () => Promise.resolve(),
     list: (prefix) => node.read(() => state.keys.filter(({ key }) => key.startsWith(prefix))),
   };
 }

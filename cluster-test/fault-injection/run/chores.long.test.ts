@@ -56,6 +56,7 @@ for (const { replicas, scenario, checked } of RUNS) {
     t.match(output, 'tiny thresholds');
     for (const name of scenario.split(',')) t.match(output, `  ${name} healed`);
     for (const count of [/[1-9]\d* probes during chores/, ...checked]) t.match(output, count);
-    for (const mark of ['start before verification', 'sweep queued']) t.match(output, mark);
+    for (const mark of ['start before verification', 'keys deleted by one record'])
+      t.match(output, mark);
   });
 }

@@ -1,4 +1,4 @@
-/** A large delete that meets replicas which have not yet counted their keys or verified tables. */
+/** A large delete that meets replicas which have just loaded their index, or verify their tables. */
 import { NO_ID } from '../../../../base/encoding/hex-id';
 import { hasCode } from '../../../../base/error';
 import type { KvClient } from '../../../../store/wire';
@@ -12,7 +12,7 @@ import { someOf } from '../victims';
 import { probeDuring } from './probe';
 
 const PREFIX = '/chores/doomed/';
-/** By default, a delete of more than 2,000 keys is a sweep. */
+/** By default, a delete of more than 2,000 keys is one record. */
 const KEYS = [1_500, 6_000] as const;
 const VALUE_BYTES = [16, 1_024] as const;
 const DELAY_MS = [1, 500] as const;

@@ -24,7 +24,7 @@ export interface Followed {
   readonly delayMs: number;
 }
 
-/** Damage to what nothing reads may stay hidden for an hour. This outlasts two table checks. */
+/** Damage to what nothing reads may stay hidden for an hour. */
 const STATUSES_UNNOTICED_MAX = 120;
 /** A member that has raised the alarm must respond so often afterwards. */
 const STATUSES_UNDER_ALARM = 10;

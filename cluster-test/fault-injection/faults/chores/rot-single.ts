@@ -41,7 +41,7 @@ export async function rotSingleMember(scene: Scene, time: DamageTime): Promise<O
     if (damaged === undefined) throw new Error(`${member.name} has written no table`);
     const { table, what } = damaged;
     // Otherwise it would find the damage before it serves, as any small store does.
-    const lazy = { ...tuning, verifiedFirstBytesMax: 0, countedBytesMax: 0 };
+    const lazy = { ...tuning, verifiedFirstBytesMax: 0 };
     if (time === 'atRest') await member.start({ tuning: lazy });
     const events = await followDamaged({ member, kv, pairs, table, isWriting, delayMs });
     scene.count(`single members that ${outcomeOf(events)}`);
