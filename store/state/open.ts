@@ -120,14 +120,17 @@ async function create(
   const members = initialMemberTable(initialMembers);
   const configuration =
     initialMembers.length === 0 ? EMPTY_CONFIGURATION : initialConfiguration(initialMembers);
-  const applied = { ...emptyApplied(), configuration };
   const writer = new RecordWriter();
   const batch = engine.batch();
+  const sums = new TableSums();
+  for (const member of members.members.values()) {
+    for (const sink of [batch, sums]) putMember(writer, sink, member);
+  }
+  const applied = { ...emptyApplied(), configuration, tablesCrc: sums.crc };
   putMetaCounter(writer, batch, META_KEYS.schema, SCHEMA_VERSION);
   putClusterId(writer, batch, clusterId);
   putApplied(writer, batch, applied);
   putFlushed(writer, batch, applied);
-  for (const member of members.members.values()) putMember(writer, batch, member);
   await batch.write({ sync: true });
 }
 
