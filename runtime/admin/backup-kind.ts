@@ -30,8 +30,8 @@ export function isSnapshot(head: Buffer): boolean {
   return text.startsWith(SNAPSHOT) || hasOrigin(text);
 }
 
-/** Empty if the data is corrupt. */
-function inflated(head: Buffer): Buffer {
+/** What the start of a gzip file inflates to. Empty if the data is corrupt. */
+export function inflated(head: Buffer): Buffer {
   try {
     return gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH });
   } catch {

@@ -1,23 +1,25 @@
-/** Streams the key versions of a backup, in keelson's format or etcd's, in bounded memory. */
-import { rmSync } from 'node:fs';
+/** Reads the key versions of a backup, in keelson's format or etcd's. Values stay on disk. */
+import { closeSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { assert } from '../../base/assert';
+import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { installNativeCrc32 } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
-import {
-  checkSnapshotFile,
-  openSnapshotFile,
-  readState,
-  writeSnapshotFile,
-} from '../../store/backup/snapshot-file';
-import { isInRange } from '../../store/key-range';
+import type { Restorable } from '../../store/backup/restore';
+import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
+import { stateOffset, type SnapshotFile } from '../../store/backup/snapshot-file';
+import type { EngineEntry } from '../../store/engine';
 import type { KeyRange, Revision } from '../../store/kv';
-import { decodeCurrent, decodeHistory, NAMESPACE } from '../../store/mvcc';
-import { SnapshotStreamParser } from '../../store/state';
-import { isCompacted, type StoredVersion } from '../../store/version-size';
+import { KeyIndex } from '../../store/mvcc';
+import { encodedBytes, ForeignSnapshot, SnapshotCheck } from '../../store/state';
+import type { StoredVersion } from '../../store/version-size';
 import { withKeelsonSnapshot, type SnapshotSource } from '../etcd/snapshot/convert';
 import { unpacked } from './gzipped-backup';
+import { CHUNK, Places, versionsOf, type IndexedBackup } from './indexed-backup';
 import { makeScratch } from './offline-member';
+import { SpillFile } from './spill-file';
 
 /** A verified backup. */
 export interface BackupVersions {
@@ -29,15 +31,15 @@ export interface BackupVersions {
   readonly madeMs: number;
   readonly warnings: readonly string[];
   /**
-   * A range's current or superseded versions, in key order and newest first. No chunk is empty, and
-   * its bytes share a buffer. Each call reads the file again, and several may run at once.
+   * A range's current or superseded versions, in key order and newest first. No chunk is empty.
+   * Each call reads its values again, and several may run at once.
    */
   versions(part: 'current' | 'history', range: KeyRange): AsyncGenerator<readonly StoredVersion[]>;
 }
 
-type BackupFile = Pick<BackupVersions, 'warnings'> & { readonly path: string };
+type Listed = Omit<BackupVersions, 'versions' | 'warnings'> & IndexedBackup;
 
-/** Verifies the backup, and runs `use`. gzip and etcd's format are first converted, in `TMPDIR`. */
+/** Verifies the backup, and runs `use`. All but today's own format is first copied to `TMPDIR`. */
 export async function withBackupVersions<T>(
   source: string,
   {
@@ -59,59 +61,86 @@ export async function withBackupVersions<T>(
   };
   const copy = join(scratch, 'unpacked');
   const named = (text: string): string => text.replaceAll(copy, () => source);
-  // A file is faster to read again than a conversion, and does not depend on its source.
-  const toFile = async ({ snapshot, warnings }: SnapshotSource): Promise<BackupFile> => {
-    if (typeof snapshot === 'string') return { path: snapshot, warnings };
-    const path = join(scratch, 'snapshot');
-    await writeSnapshotFile(path, snapshot, counted(snapshot.pieces(), onProgress));
-    return { path, warnings };
-  };
-  const read = async ({ path, warnings }: BackupFile): Promise<T> => {
-    const file = await openSnapshotFile(path);
-    const { clusterId, applied } = (await checkSnapshotFile(file, onProgress)).header;
-    const { revision, compactRevision } = applied;
-    const versions: BackupVersions['versions'] = async function* (part, range) {
-      const decode = part === 'current' ? decodeCurrent : decodeHistory;
-      const parser = new SnapshotStreamParser();
-      for await (const piece of readState(file)) {
-        const records = [...parser.take(piece)].filter((item) => item.kind === 'record');
-        if ((records[0]?.key[0] ?? 0) > NAMESPACE[part]) return;
-        const chunk = records
-          .filter(({ key }) => key[0] === NAMESPACE[part])
-          .map(({ key, value }) => decode(source, key, value))
-          .filter(
-            (each) => isInRange(each.keyValue.key, range) && !isCompacted(each, compactRevision),
-          );
-        if (chunk.length > 0) yield chunk;
-      }
-    };
-    return use({
-      revision,
-      compactRevision,
-      clusterId,
-      madeMs: file.madeMs,
-      warnings: warnings.map(named),
-      versions,
-    });
+  const spill = new SpillFile();
+  let descriptor: number | undefined;
+  const list = async ({ snapshot }: SnapshotSource, path: string): Promise<Listed> => {
+    if (typeof snapshot !== 'string') return listCopy(snapshot, path, spill, onProgress);
+    descriptor = openSync(snapshot, 'r');
+    return listFile(await openSnapshotFile(snapshot), descriptor, onProgress);
   };
   try {
-    return await read(await withKeelsonSnapshot(await unpacked(source, copy), options, toFile));
+    const path = await unpacked(source, copy);
+    const backup = await withKeelsonSnapshot(path, options, async (opened) => ({
+      ...(await list(opened, path)),
+      warnings: opened.warnings().map(named),
+    }));
+    return await use({ ...backup, versions: (...given) => versionsOf(backup, ...given) });
   } catch (error) {
     if (error instanceof CommandError) error.message = named(error.message);
     throw error;
   } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+    spill.close();
     process.off('exit', remove);
     remove();
   }
 }
 
-async function* counted(
-  pieces: AsyncIterable<Uint8Array>,
-  onProgress?: OnProgress,
-): AsyncGenerator<Uint8Array> {
-  let bytes = 0;
-  for await (const piece of pieces) {
-    onProgress?.('sorting', (bytes += piece.length));
-    yield piece;
+/** Verifies a file in today's format, whose values are then read in place. */
+async function listFile(
+  file: SnapshotFile,
+  descriptor: number,
+  onProgress: OnProgress | undefined,
+): Promise<Listed> {
+  const check = new SnapshotCheck(file.header, { buildsIndex: true });
+  const places = new Places();
+  const start = stateOffset(file.header);
+  const place = (record: EngineEntry): number =>
+    start + check.offset + encodedBytes(record) - record.value.length;
+  await checkSnapshotFile(file, onProgress, check, (piece) => {
+    for (const record of check.take(piece)) places.add(record, place);
+  });
+  const read = (offset: number, length: number): Uint8Array => {
+    const bytes = Buffer.allocUnsafe(length);
+    return bytes.subarray(0, readSync(descriptor, bytes, 0, length, offset));
+  };
+  return { ...contentOf(check), madeMs: file.madeMs, places, read };
+}
+
+/** Copies the changes of a converted backup, which is faster than converting it again. */
+async function listCopy(
+  snapshot: Restorable,
+  path: string,
+  spill: SpillFile,
+  onProgress: OnProgress | undefined,
+): Promise<Listed> {
+  const places = new Places();
+  const read = spill.read.bind(spill);
+  const place = ({ value }: EngineEntry): number => {
+    const offset = spill.append(value);
+    onProgress?.('indexing', offset);
+    return offset;
+  };
+  if (snapshot instanceof ForeignSnapshot) {
+    const index = new KeyIndex();
+    let count = 0;
+    for (const record of snapshot.records(index)) {
+      places.add(record, place);
+      if (++count % CHUNK.limit === 0) await setImmediate();
+    }
+    const { revision, compactRevision, madeMs } = snapshot;
+    return { revision, compactRevision, clusterId: NO_ID, madeMs, index, places, read };
   }
+  const check = new SnapshotCheck(snapshot.header, { buildsIndex: true });
+  for await (const piece of snapshot.pieces()) {
+    for (const record of check.take(piece)) places.add(record, place);
+  }
+  check.finish();
+  return { ...contentOf(check), madeMs: (await openSnapshotFile(path)).madeMs, places, read };
+}
+
+function contentOf({ header, index }: SnapshotCheck): Omit<Listed, 'madeMs' | 'places' | 'read'> {
+  assert(index !== undefined, 'the check has built an index');
+  const { revision, compactRevision } = header.applied;
+  return { clusterId: header.clusterId, revision, compactRevision, index };
 }

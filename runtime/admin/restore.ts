@@ -13,7 +13,6 @@ import type { RevisionSettings } from '../../store/first-revision';
 import { walOptions } from '../../store/backup/offline-member';
 import type { OnProgress } from '../../store/backup/progress';
 import {
-  digesting,
   planRestore,
   restoreState,
   type NewCluster,
@@ -64,7 +63,8 @@ export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions
 }
 
 /** What was restored. */
-export interface Restored extends RestoredState, Omit<SnapshotSource, 'snapshot'> {
+export interface Restored extends RestoredState, Pick<SnapshotSource, 'isFromEtcd'> {
+  readonly warnings: readonly string[];
   readonly root: string;
   readonly keys: number;
   readonly revision: number;
@@ -124,11 +124,10 @@ export async function restoreMember(
     return await restoreInto(
       directory,
       { path, ...options, bumpRevision, tokenSeed: token, onProgress },
-      async ({ root }, planned) => {
-        const { plan, digest } = digesting(planned);
+      async ({ root }, plan) => {
         const identify = (): EtcdIdentity => {
           const start = isProvisional ? 'provisional' : plan.revision;
-          const initialClusterToken = [token, start, digest()].join(' ');
+          const initialClusterToken = [token, start, plan.digest()].join(' ');
           return etcdIdentityOf({ ...options, initialClusterToken });
         };
         const memberCount = founders.length;
@@ -178,10 +177,11 @@ export function restoreInto<T>(
       onProgress,
       requestBytesMax,
     };
-    return withSnapshot(path, settings, async ({ snapshot, ...source }) => {
+    return withSnapshot(path, settings, async ({ snapshot, isFromEtcd, warnings }) => {
       const plan = await planRestore(snapshot, options, onProgress);
+      const filled = await fill(building, plan);
       const { keys, revision } = plan;
-      return { ...(await fill(building, plan)), ...source, root, keys, revision };
+      return { ...filled, isFromEtcd, warnings: warnings(), root, keys, revision };
     });
   };
   return buildDirectory(root, 'restore', build, options.requireRoom);
@@ -198,7 +198,7 @@ async function withSnapshot<T>(
   const lag = `The data is that of ${directory}. It lacks any writes that did not reach this member.`;
   return withStoppedMember(directory, 'restore', (_member, held) =>
     withMemberSnapshot(held, options, ({ path, warnings }) =>
-      use({ snapshot: path, isFromEtcd: false, warnings: [...warnings, lag] }),
+      use({ snapshot: path, isFromEtcd: false, warnings: () => [...warnings, lag] }),
     ),
   );
 }

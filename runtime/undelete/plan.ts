@@ -1,16 +1,13 @@
 /**
- * Judges each key, and copies the writes to a sorter, which spills to disk. So
- * exactly the confirmed writes are applied, even if their history is compacted meanwhile.
- *
- *   sorted by  f64 createRevision · u32 count
- *   entry      f64 expected modRevision · lease id (8) · f64 aliveAt · u32 keyLength · key · value
+ * Judges each key, and keeps a copy of the writes. So exactly the confirmed writes are applied,
+ * even if their history is compacted meanwhile.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
-import type { Kv, Revision } from '../../store';
+import type { Kv } from '../../store';
 import type { StoreTuning } from '../../store/tuning';
-import type { EntrySorter } from '../etcd/snapshot/entry-sorter';
+import type { SpillFile } from '../admin/spill-file';
 import { Parents, type AbsentParent } from './absent-parents';
 import { batchesOf } from './batches';
 import { CrdVersions } from './crd-versions';
@@ -30,6 +27,7 @@ import {
   type Scope,
 } from './kubernetes';
 import { goneOwners } from './owners';
+import { PlannedWrites } from './planned-writes';
 import { ServiceAddresses } from './service-addresses';
 import type { Version } from './versions';
 
@@ -67,15 +65,14 @@ export interface Plan {
 /** Each planned object's owners by uid, with the place of those that are planned too. */
 type Owners = Map<string, Place | undefined>;
 
-const HEAD_BYTES = 28;
-
-/** Compares `versions` with the store, and changes nothing. The caller closes the sorter. */
+/** Compares `versions` with the store, and changes nothing. The caller closes the file. */
 export async function makePlan(
   versions: AsyncIterable<Version>,
-  sorter: EntrySorter,
+  file: SpillFile,
   options: PlanOptions,
 ): Promise<Plan> {
   const { scope, report } = options;
+  const planned = new PlannedWrites(file);
   const owners: Owners = new Map();
   const crdVersions = new CrdVersions(scope);
   const services = new ServiceAddresses(scope);
@@ -103,7 +100,8 @@ export async function makePlan(
       crdVersions.add(write);
       services.add(write, createRevision);
       // Claims come first, or the API server would replace those of a Service that is back.
-      await sorter.add(...encode(write, isClaim(scope, key) ? 0 : createRevision, count++));
+      planned.add(write, isClaim(scope, key) ? 0 : createRevision);
+      count += 1;
     }
   }
   if (lacksParent) {
@@ -113,7 +111,7 @@ export async function makePlan(
     );
   }
   await crdVersions.check(options.kv);
-  for await (const write of crdVersions.removed.length > 0 ? writesIn(sorter) : []) {
+  for await (const write of crdVersions.removed.length > 0 ? planned.inOrder() : []) {
     if (!crdVersions.isRemoved(write)) continue;
     report('versionGone', write.key, true);
     count -= 1;
@@ -123,7 +121,7 @@ export async function makePlan(
     count -= 1;
   }
   async function* writes(stage?: number): AsyncGenerator<Write> {
-    for await (const write of writesIn(sorter)) {
+    for await (const write of planned.inOrder()) {
       if (crdVersions.isRemoved(write) || services.isSkipped(write.key)) continue;
       if (stage === undefined || stageOf(placeOf(scope, write), owners) === stage) yield write;
     }
@@ -149,12 +147,6 @@ async function inspectWrites(
     if (isService(scope, write.key)) report('service', write.key);
   }
   return { stages: [...stages].sort((a, b) => a - b), absentParents: await parents.absent(kv) };
-}
-
-async function* writesIn(sorter: EntrySorter): AsyncGenerator<Write> {
-  for await (const batch of sorter.batches('write')) {
-    for (const { value } of batch) yield decode(Buffer.from(value));
-  }
 }
 
 /** Finds the owners among the writes, and reports the dependents of the others. */
@@ -192,27 +184,4 @@ export async function isParentAbsent(kv: Pick<Kv, 'get'>, scope: Scope): Promise
     `${parent.title} is still terminating, so its controller would delete the ` +
       'objects again. Wait until it is gone, or remove the finalizers that hold it.',
   );
-}
-
-function encode(write: Write, createRevision: number, count: number): [Buffer, Buffer] {
-  const order = Buffer.allocUnsafe(12);
-  const head = Buffer.allocUnsafe(HEAD_BYTES);
-  order.writeDoubleBE(createRevision);
-  order.writeUInt32BE(count, 8);
-  head.writeDoubleBE(write.modRevision);
-  head.write(write.leaseId, 8, 'hex');
-  head.writeDoubleBE(write.aliveAt, 16);
-  head.writeUInt32BE(write.key.length, 24);
-  return [order, Buffer.concat([head, write.key, write.value])];
-}
-
-function decode(entry: Buffer): Write {
-  const keyEnd = HEAD_BYTES + entry.readUInt32BE(24);
-  return {
-    modRevision: entry.readDoubleBE() as Revision,
-    leaseId: entry.toString('hex', 8, 16),
-    aliveAt: entry.readDoubleBE(16),
-    key: entry.subarray(HEAD_BYTES, keyEnd),
-    value: entry.subarray(keyEnd),
-  };
 }

@@ -5,31 +5,30 @@ import type { Revision } from '..';
 import type { AuthTable } from '../auth';
 import { firstRevision, type RevisionSettings } from '../first-revision';
 import { REGISTRY } from '../migrate/migration';
-import { SnapshotCheck, StateRestore, StateStore, type RestoredCluster } from '../state';
+import { decodeSnapshotHeader, ForeignSnapshot, restoreForeign } from '../state';
+import { StateRestore, StateStore, type RestoredCluster, type RestoreTarget } from '../state';
+import type { SnapshotStream } from './current-format';
 import type { OfflineMember } from './offline-member';
-import {
-  beginDigest,
-  checkSnapshotFile,
-  hashed,
-  openSnapshotFile,
-  readDigest,
-  readState,
-  type SnapshotFileHead,
-} from './snapshot-file';
+import { openSnapshotFile, readState, verifiedDigest } from './snapshot-file';
 import type { OnProgress } from './progress';
 
-/** The content of a snapshot file, which need not exist. */
-export interface StreamedSnapshot extends SnapshotFileHead {
-  readonly keys: number;
+/** The content of a snapshot file, which need not exist. It has today's format. */
+export interface StreamedSnapshot extends SnapshotStream {
   /** The SHA-256 at the end of the file, in hex, if there is a file. */
   readonly digest?: string;
-  /** Each call reads the state from its start. */
-  readonly pieces: () => AsyncIterable<Uint8Array>;
 }
 
+/** keelson's snapshot, or another store's. */
+export type Restorable = StreamedSnapshot | ForeignSnapshot;
+
 /** A snapshot, and the revision at which the new cluster starts. */
-export interface RestorePlan extends StreamedSnapshot {
+export interface RestorePlan {
+  readonly snapshot: Restorable;
   readonly revision: Revision;
+  /** Known once the snapshot has been read. */
+  readonly keys: number;
+  /** Equal for all who restore the same data. Known once the snapshot has been read. */
+  readonly digest: () => string;
 }
 
 /** The cluster that a member is restored for. */
@@ -50,64 +49,53 @@ export interface RestoredState {
 }
 
 /**
- * `source` is a snapshot, or the path of a file, which is then verified before anything is written.
- * The restore itself checks every record in either case.
+ * `source` is a snapshot, or the path of a file in today's format, whose checksum is then verified
+ * before anything is written. The restore itself checks every record in either case.
  */
 export async function planRestore(
-  source: StreamedSnapshot | string,
+  source: Restorable | string,
   settings: RevisionSettings,
   onProgress?: OnProgress,
 ): Promise<RestorePlan> {
   const snapshot = typeof source === 'string' ? await verifiedFile(source, onProgress) : source;
-  const { header } = new SnapshotCheck(snapshot.header);
-  return { ...snapshot, revision: firstRevision(header.applied.revision, settings) };
+  const header = snapshot instanceof ForeignSnapshot ? snapshot : summaryOf(snapshot);
+  return {
+    snapshot,
+    revision: firstRevision(header.revision, settings),
+    get keys() {
+      return header.keys;
+    },
+    digest: () => {
+      assert(snapshot.digest !== undefined, 'only the digest of a file is used');
+      return snapshot.digest;
+    },
+  };
+}
+
+function summaryOf({ header }: StreamedSnapshot): Pick<ForeignSnapshot, 'revision' | 'keys'> {
+  const { applied, keys = 0 } = decodeSnapshotHeader('a snapshot', header);
+  return { revision: applied.revision, keys };
 }
 
 async function verifiedFile(path: string, onProgress?: OnProgress): Promise<StreamedSnapshot> {
   const file = await openSnapshotFile(path);
-  const { keys } = await checkSnapshotFile(file, onProgress);
-  const { madeMs, header } = file;
-  return { madeMs, header, keys, digest: await readDigest(file), pieces: () => readState(file) };
-}
-
-/**
- * A plan for one restore, after which `digest` returns the SHA-256 of the snapshot's file. Without
- * a file, it is computed on the way.
- */
-export function digesting(plan: RestorePlan): {
-  readonly plan: RestorePlan;
-  readonly digest: () => string;
-} {
-  let { digest } = plan;
-  async function* pieces(): AsyncGenerator<Uint8Array> {
-    const hash = beginDigest(plan);
-    yield* hashed(plan.pieces(), hash);
-    digest = hash.digest('hex');
-  }
-  return {
-    plan: digest === undefined ? { ...plan, pieces } : plan,
-    digest: () => {
-      assert(digest !== undefined, 'a snapshot is read to its end before its digest is used');
-      return digest;
-    },
-  };
+  const digest = await verifiedDigest(file, onProgress);
+  return { header: file.header, digest, pieces: () => readState(file) };
 }
 
 /** Fills the empty state of one member of `cluster`. */
 export async function restoreState(
   { engines, tuning }: Pick<OfflineMember, 'engines' | 'tuning'>,
-  { header, pieces, revision }: RestorePlan,
+  { snapshot, revision }: RestorePlan,
   { memberCount, identify }: NewCluster,
   onProgress?: OnProgress,
 ): Promise<RestoredState> {
   const engine = await engines.open();
-  const restore = new StateRestore({ engine, header, memberCount, revision, tuning });
-  let bytes = 0;
-  for await (const piece of pieces()) {
-    await restore.write(piece);
-    bytes += piece.length;
-    onProgress?.('restoring', bytes);
-  }
+  const options = { engine, memberCount, revision, tuning };
+  const onBytes = (bytes: number): void => onProgress?.('restoring', bytes);
+  const restore = await (snapshot instanceof ForeignSnapshot
+    ? restoreForeign(snapshot, options, onBytes)
+    : restoreStream(snapshot, options, onBytes));
   const { clusterId, members } = identify();
   const position = (await restore.finish({ clusterId, members })) as SnapshotMeta;
   const store = await StateStore.open({ engine, clusterId });
@@ -119,4 +107,18 @@ export async function restoreState(
     auth: store.auth(),
     hasKubernetesObjects: keyValues.length > 0,
   };
+}
+
+async function restoreStream(
+  { header, pieces }: StreamedSnapshot,
+  options: RestoreTarget,
+  onBytes: (bytes: number) => void,
+): Promise<StateRestore> {
+  const restore = new StateRestore({ ...options, header });
+  let bytes = 0;
+  for await (const piece of pieces()) {
+    await restore.write(piece);
+    onBytes((bytes += piece.length));
+  }
+  return restore;
 }

@@ -3,8 +3,8 @@ import { CommandError } from '../../base/failure';
 import type { Clock } from '../../base/ports/clock';
 import type { Network } from '../../base/ports/network';
 import { isStoreError } from '..';
-import { SnapshotCheck } from '../state';
 import { openRemoteSnapshot, type SnapshotReading } from '../wire';
+import { backupCheckOf, type BackupCheck } from './backup-check';
 import { writeSnapshotFile, type SnapshotFile } from './snapshot-file';
 import type { OnProgress } from './progress';
 
@@ -23,7 +23,7 @@ export interface SaveOptions {
 /** A snapshot file whose contents passed all checks. */
 export interface CheckedSnapshot {
   readonly file: Pick<SnapshotFile, 'path' | 'bytes' | 'madeMs'>;
-  readonly check: SnapshotCheck;
+  readonly check: BackupCheck;
 }
 
 /** The idle timeout. */
@@ -76,7 +76,7 @@ export async function saveReading(
   const { clock, onProgress, write = writeSnapshotFile } = options;
   try {
     const head = { madeMs: clock.wallMs(), header: reading.header };
-    const check = new SnapshotCheck(reading.header);
+    const check = backupCheckOf(reading.header);
     const bytes = await write(path, head, checkedPieces(reading, check, onProgress));
     return { file: { path, bytes, madeMs: head.madeMs }, check };
   } finally {
@@ -87,7 +87,7 @@ export async function saveReading(
 /** Verifies the stream, so that a corrupt snapshot never gets the final file name. */
 export async function* checkedPieces(
   reading: Pick<SnapshotReading, 'next'>,
-  check: SnapshotCheck,
+  check: BackupCheck,
   onProgress?: OnProgress,
 ): AsyncGenerator<Uint8Array> {
   for (;;) {

@@ -14,7 +14,7 @@
  * The file is renamed into place once it is complete and synced, so an interrupted transfer never
  * leaves a file under the final name.
  */
-import { createHash, randomBytes, type Hash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { open, readdir, rm, stat, type FileHandle } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { equalBytes, utf8 } from '../../base/encoding/bytes';
@@ -22,7 +22,7 @@ import { crc32 } from '../../base/encoding/crc32';
 import { CommandError } from '../../base/failure';
 import { replaceFile } from '../../base/files/durable';
 import { isStoreError } from '../errors';
-import { SnapshotCheck } from '../state';
+import { backupCheckOf, type BackupCheck } from './backup-check';
 import type { OnProgress } from './progress';
 
 /** The first bytes of a snapshot file. */
@@ -77,8 +77,7 @@ export function writeBackup(
   content: AsyncIterable<Uint8Array>,
   beforeReplace?: BeforeReplace,
 ): Promise<number> {
-  // Another backup to the same path may be running.
-  const partial = `${path}.${randomBytes(8).toString('hex')}.partial`;
+  const partial = partialPath(path);
   return replaceFile(path, partial, async (file) => {
     await removeAbandonedPartials(path, (await stat(partial)).mtimeMs);
     let bytes = 0;
@@ -91,6 +90,11 @@ export function writeBackup(
   });
 }
 
+/** A name for a temporary file or directory. Another backup to the same path may be running. */
+export function partialPath(path: string): string {
+  return `${path}.${randomBytes(8).toString('hex')}.partial`;
+}
+
 /** Deletes what killed writers of `path` left, since it holds the store's secrets. */
 async function removeAbandonedPartials(path: string, nowMs: number): Promise<void> {
   const directory = dirname(path);
@@ -98,9 +102,8 @@ async function removeAbandonedPartials(path: string, nowMs: number): Promise<voi
   for (const name of await readdir(directory).catch(() => [])) {
     if (PARTIAL.exec(name)?.[1] !== basename(path)) continue;
     const file = join(directory, name);
-    await stat(file)
-      .then(({ mtimeMs }) => (nowMs - mtimeMs > ABANDONED_MS ? rm(file) : undefined))
-      .catch(() => undefined);
+    const mtimeMs = (await stat(file).catch(() => undefined))?.mtimeMs ?? nowMs;
+    if (nowMs - mtimeMs > ABANDONED_MS) await rm(file, { recursive: true }).catch(() => undefined);
   }
 }
 
@@ -108,21 +111,14 @@ async function* snapshotBytes(
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const hash = beginDigest(head);
-  yield encodeHead(head, VERSION);
-  yield* hashed(pieces, hash);
-  yield hash.digest();
-}
-
-/** Passes the pieces on, and adds each to `hash`. */
-export async function* hashed(
-  pieces: AsyncIterable<Uint8Array>,
-  hash: Hash,
-): AsyncGenerator<Uint8Array> {
+  const start = encodeHead(head, VERSION);
+  const hash = createHash('sha256').update(start);
+  yield start;
   for await (const piece of pieces) {
     hash.update(piece);
     yield piece;
   }
+  yield hash.digest();
 }
 
 /** Whether a file starts like a snapshot of etcd. */
@@ -211,19 +207,23 @@ export function readStateEnd(file: SnapshotFile, length: number): Promise<Uint8A
   return withFile(file.path, (each) => read(each, start, Math.max(0, end - start)));
 }
 
-/** Verifies a whole file. The error gives the offset of the first corruption. */
+/**
+ * Verifies a whole file. The error gives the offset of the first corruption. A caller that wants
+ * the records passes each piece to `check` itself, in `take`.
+ */
 export async function checkSnapshotFile(
   file: SnapshotFile,
   onProgress?: OnProgress,
-): Promise<SnapshotCheck> {
+  check: BackupCheck = backupCheckOf(file.header),
+  take = (piece: Uint8Array): void => check.look(piece),
+): Promise<BackupCheck> {
   const { path, header, bytes, paddingBytes } = file;
   const start = stateOffset(header);
   const hash = createHash('sha256').update(encodeHead(file, versionOf(file)));
-  const check = new SnapshotCheck(header);
   try {
     for await (const piece of readState(file)) {
       hash.update(piece);
-      check.look(piece);
+      take(piece);
       onProgress?.('checking', check.offset);
     }
     check.finish();
@@ -242,15 +242,40 @@ export async function checkSnapshotFile(
   return check;
 }
 
-/** Begins the SHA-256 of a file with this head. Continued over the state, it is the digest. */
-export function beginDigest(head: SnapshotFileHead): Hash {
-  return createHash('sha256').update(encodeHead(head, VERSION));
+/**
+ * Verifies only a file's SHA-256, and returns it in hex. That is enough where the records have been
+ * verified, or will be. The error is that of {@link checkSnapshotFile}.
+ */
+export async function verifiedDigest(file: SnapshotFile, onProgress?: OnProgress): Promise<string> {
+  const digest = await trailingDigest(file.path, file.bytes - TRAILER_BYTES, onProgress);
+  if (digest !== undefined) return digest;
+  await checkSnapshotFile(file, onProgress);
+  throw damaged(file.path, 0, 'it changed while it was read');
 }
 
-/** The SHA-256 at the end of a file, in hex. */
-export async function readDigest({ path, bytes }: SnapshotFile): Promise<string> {
-  const digest = await withFile(path, (file) => read(file, bytes - TRAILER_BYTES, TRAILER_BYTES));
-  return Buffer.from(digest).toString('hex');
+/** The SHA-256 of a file's first `length` bytes in hex, if that is what follows them. */
+export function trailingDigest(
+  path: string,
+  length: number,
+  onProgress?: OnProgress,
+): Promise<string | undefined> {
+  return withFile(path, async (file) => {
+    const hash = createHash('sha256');
+    // One is hashed while the other is read. New ones would cost half as much again to collect.
+    let [chunk, spare] = [Buffer.allocUnsafe(READ_BYTES), Buffer.allocUnsafe(READ_BYTES)];
+    let loadedBytes = 0;
+    for (let at = 0; at < length; at += loadedBytes) {
+      onProgress?.('checking', at);
+      const reading = file.read(spare, 0, Math.min(READ_BYTES, length - at), at);
+      hash.update(chunk.subarray(0, loadedBytes));
+      loadedBytes = (await reading).bytesRead;
+      if (loadedBytes === 0) return undefined;
+      [chunk, spare] = [spare, chunk];
+    }
+    const digest = hash.update(chunk.subarray(0, loadedBytes)).digest();
+    const stored = await read(file, Math.max(0, length), TRAILER_BYTES + 1);
+    return digest.equals(stored) ? digest.toString('hex') : undefined;
+  });
 }
 
 function versionOf({ paddingBytes }: SnapshotFile): number {
@@ -276,7 +301,8 @@ function encodeHead({ madeMs, header }: SnapshotFileHead, version: number): Uint
   return bytes;
 }
 
-function stateOffset(header: Uint8Array): number {
+/** Where the state begins in a file. */
+export function stateOffset(header: Uint8Array): number {
   return FIXED_BYTES + header.length + 4;
 }
 

@@ -1,43 +1,50 @@
-/** Reads which members a snapshot file has, without reading its keys. */
-import { writeHexId } from '../../base/encoding/hex-id';
-import { VarintReader } from '../../base/encoding/varint';
+/** Reads which members a backup has, without reading its keys. */
 import { isStoreError } from '../errors';
+import { isLegacySnapshot } from '../legacy';
+import { END_BYTES, membersAtEnd } from '../legacy/snapshot-members';
 import { decodeMember, NAMESPACE, type MemberRecord } from '../mvcc';
-import { SnapshotCheck } from '../state';
-import { readStateEnd, type SnapshotFile } from './snapshot-file';
+import { SnapshotStreamParser } from '../state';
+import { readState, readStateEnd, type SnapshotFile } from './snapshot-file';
 
-/** Only removed members and alarms follow the members in a backup, with some 50 bytes each. */
-export const END_BYTES: number = 1024 * 1024;
-const KEY_BYTES = 9;
-
-/** The members whose records are intact. */
+/** The members of a file, as far as they are intact. */
 export async function readSnapshotMembers(file: SnapshotFile): Promise<readonly MemberRecord[]> {
-  return membersIn(file.header, Buffer.from(await readStateEnd(file, END_BYTES)));
+  if (!isLegacySnapshot(file.header)) return membersAtStart(readState(file));
+  return membersAtEnd(file.header, Buffer.from(await readStateEnd(file, END_BYTES)));
 }
 
-/**
- * The intact member records in the last {@link END_BYTES} of a snapshot. A stream can be parsed
- * only from its start, so each is searched for by its key, which the header gives and the record's
- * checksum covers.
- */
-export function membersIn(header: Uint8Array, end: Buffer): readonly MemberRecord[] {
-  const { voters, learners } = new SnapshotCheck(header).header.applied.configuration;
-  return [...voters, ...learners].flatMap((memberId) => findMember(end, memberId) ?? []);
+/** The same for a stream, in which one cannot seek. Other bytes may follow its state. */
+export async function streamedMembers(
+  header: Uint8Array,
+  pieces: AsyncIterable<Uint8Array>,
+): Promise<readonly MemberRecord[]> {
+  if (!isLegacySnapshot(header)) return membersAtStart(pieces);
+  let end = Buffer.alloc(0);
+  for await (const piece of pieces) end = Buffer.concat([end, piece]).subarray(-END_BYTES);
+  return membersAtEnd(header, end);
 }
 
-function findMember(end: Buffer, memberId: string): MemberRecord | undefined {
-  const start = Uint8Array.of(KEY_BYTES, NAMESPACE.member, ...new Uint8Array(KEY_BYTES - 1));
-  writeHexId(start, 2, memberId);
-  // The last one, because a user's value may hold any bytes.
-  const at = end.lastIndexOf(start);
-  if (at < 0) return undefined;
+/** Leases, users and roles precede the members, and may fill any number of pieces. */
+async function membersAtStart(pieces: AsyncIterable<Uint8Array>): Promise<MemberRecord[]> {
+  const members: MemberRecord[] = [];
+  const parser = new SnapshotStreamParser();
   try {
-    const reader = new VarintReader(end.subarray(at + start.length));
-    const length = reader.next();
-    const value = reader.bytes.subarray(reader.offset, reader.offset + length);
-    return decodeMember('a snapshot', start.subarray(1), value);
+    for await (const piece of pieces) {
+      for (const item of parser.take(piece)) {
+        if (item.kind === 'end' || (item.key[0] as number) > NAMESPACE.member) return members;
+        if (item.key[0] === NAMESPACE.member) members.push(...intactMember(item.key, item.value));
+      }
+    }
   } catch (error) {
-    if (isStoreError(error) || error instanceof RangeError) return undefined;
+    if (!(error instanceof RangeError)) throw error;
+  }
+  return members;
+}
+
+function intactMember(key: Uint8Array, value: Uint8Array): MemberRecord[] {
+  try {
+    return [decodeMember('a snapshot', key, value)];
+  } catch (error) {
+    if (isStoreError(error)) return [];
     throw error;
   }
 }

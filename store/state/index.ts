@@ -6,14 +6,15 @@ export { TurnBudget } from './read/turn-budget';
 export { RangeReader } from './read/range-reader';
 export { FileExport } from './snapshot/file-export';
 export { FileImport } from './snapshot/file-import';
-export type { ForeignChange } from './snapshot/foreign-replay';
-export { buildSnapshot, type BuiltSnapshot, type ForeignState } from './snapshot/snapshot-builder';
+export { ForeignSnapshot } from './snapshot/foreign-snapshot';
+export type { ForeignChange, ForeignState } from './snapshot/foreign-snapshot';
 export { BulkWriter } from './snapshot/bulk-writer';
-export { SnapshotCheck } from './snapshot/snapshot-check';
+export { SnapshotCheck, type CheckedRecord } from './snapshot/snapshot-check';
 export {
   asSnapshotDamage,
   decodeFilesHeader,
   decodeSnapshotHeader,
+  encodedBytes,
   encodeEnd,
   encodeRecords,
   encodeSnapshotHeader,
@@ -29,7 +30,8 @@ export { exportMetaOf } from './snapshot/export-meta';
 export { writeFirstIndex } from './snapshot/first-index';
 export { checkOrigin, putOwnRecords, StateImport } from './snapshot/state-import';
 export type { StateImportOptions } from './snapshot/state-import';
-export { StateRestore, type RestoredCluster } from './snapshot/state-restore';
+export type { RestoredCluster, RestoreTarget } from './snapshot/restore-writer';
+export { restoreForeign, StateRestore } from './snapshot/state-restore';
 export type { StateStoreOptions } from './state-options';
 export { StateStore } from './state-store';
 export { evaluateTxnAt, verdictAt, type HistoricalState } from './read/read-txn';

@@ -2,13 +2,10 @@
  * The course of a restore: it finds the versions, shows the plan, asks, applies it, and says what
  * is still missing. It succeeds only if the user then has every key that they asked for.
  */
-import { tmpdir } from 'node:os';
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { quoteForShell } from '../../../base/encoding/shell';
-import { CommandError, describeFailure } from '../../../base/failure';
-import { RealDisk } from '../../../base/node';
-import { EntrySorter } from '../../../runtime/etcd/snapshot/entry-sorter';
-import { NoScratchSpace } from '../../../runtime/etcd/snapshot/scratch-file';
+import { describeFailure } from '../../../base/failure';
+import { SpillFile } from '../../../runtime/admin/spill-file';
 import { applyPlan } from '../../../runtime/undelete/apply';
 import { flagOf } from '../../../runtime/undelete/deletions';
 import { unlessForbidden } from '../../../runtime/undelete/forbidden';
@@ -62,12 +59,12 @@ export async function restore(start: Start): Promise<Report> {
   const { flags, parts, store } = start;
   const { origin, needsParent } = store;
   const { past, found } = origin.source;
-  const sorter = new EntrySorter(new RealDisk(tmpdir()));
+  const file = new SpillFile();
   try {
     const outcome = new Outcome(past.scope, flags.show, found);
     const setting = { ...parts, store: origin, flags, obstacleOf: store.obstacleOf };
     const planned = await withProposal(setting, async (proposal) => {
-      const plan = await makePlan(proposal.versions, sorter, {
+      const plan = await makePlan(proposal.versions, file, {
         kv: parts.kv,
         scope: past.scope,
         needsParent,
@@ -87,11 +84,8 @@ export async function restore(start: Start): Promise<Report> {
     sourceLines(planned.proposal).forEach(parts.say);
     const crds = await objectsOf(outcome.crds, store);
     return await decide({ ...start, ...planned, outcome, crds });
-  } catch (error) {
-    if (!(error instanceof NoScratchSpace)) throw error;
-    throw new CommandError(`Cannot keep the plan in ${tmpdir()}. Free space, or set TMPDIR.`);
   } finally {
-    await sorter.close();
+    file.close();
   }
 }
 

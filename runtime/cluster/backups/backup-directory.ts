@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { makeDirectory, move } from '../../../base/files/durable';
 import type { OnProgress } from '../../../store/backup/progress';
-import { checkSnapshotFile, openSnapshotFile } from '../../../store/backup/snapshot-file';
+import { openSnapshotFile, verifiedDigest } from '../../../store/backup/snapshot-file';
 import type { LogMarks } from '../../../store/founding';
 import { backupFiles, backupName, readBackup } from './backup-files';
 import type { BackupContent, BackupFile } from './backup-files';
@@ -70,7 +70,8 @@ export class BackupDirectory {
     try {
       await download(partial, stopIfAborted);
       const written = await openSnapshotFile(partial);
-      await checkSnapshotFile(written, stopIfAborted);
+      // The download has verified the records that this checksum covers.
+      await verifiedDigest(written, stopIfAborted);
       await rejectOverwriting(file, partial);
       await move(partial, file);
       return { file, time, bytes: written.bytes };

@@ -13,7 +13,7 @@ import { readSnapshotMembers } from '../../../store/backup/snapshot-members';
 import type { LogMarks } from '../../../store/founding';
 import type { MemberAddress } from '../../../store/membership';
 import { recordedLogs } from '../../../store/replica';
-import { SnapshotCheck } from '../../../store/state';
+import { decodeSnapshotHeader } from '../../../store/state';
 
 /** A regular file with the name of a backup. */
 export interface BackupFile {
@@ -63,7 +63,7 @@ export async function backupFiles(directory: string): Promise<readonly BackupFil
 export async function readBackup(path: string): Promise<BackupContent | undefined> {
   try {
     const file = await openSnapshotFile(path);
-    const { clusterId, applied } = new SnapshotCheck(file.header).header;
+    const { clusterId, applied } = decodeSnapshotHeader(path, file.header);
     const members = await readSnapshotMembers(file);
     const logs = recordedLogs(members);
     return { clusterId, revision: applied.revision, bytes: file.bytes, members, logs };

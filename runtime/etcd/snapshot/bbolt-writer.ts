@@ -1,23 +1,13 @@
 /**
- * Writes a bbolt database as a stream. Trees are built from their leaves up, so memory holds one
- * node per level. The meta pages come first but name the last page, so entries are read twice.
+ * Writes a bbolt database in one pass. Trees are built from their leaves up, so memory holds one
+ * node per level. The meta pages come first in the file but name its last page, so they are known
+ * only at the end.
  */
+import { assert } from '../../../base/assert';
+import { copyBytes, viewOf } from '../../../base/encoding/bytes';
+import { writeU64 } from '../../../base/encoding/safe-integer';
 import { BRANCH, BUCKET_BYTES, ELEMENT_BYTES, fnv1a, FREELIST, HEADER_BYTES } from './bbolt-format';
-import { IS_BUCKET, LEAF, MAGIC, META, VERSION, type BboltEntry } from './bbolt-format';
-
-/** Why entries are read. To `measure`, a value may be any bytes of the right length. */
-export type Purpose = 'measure' | 'write';
-
-/** Gives a bucket's entries in key order and in batches, the same entries at each call. */
-export type BucketSource = (
-  purpose: Purpose,
-) => AsyncIterable<readonly BboltEntry[]> | Iterable<readonly BboltEntry[]>;
-
-/** The content of a file whose size is known in advance. */
-export interface SizedStream {
-  readonly bytes: number;
-  readonly pieces: AsyncIterable<Uint8Array>;
-}
+import { IS_BUCKET, LEAF, MAGIC, META, VERSION } from './bbolt-format';
 
 /** Where the first meta page has unused space. bbolt clears it at its first commit. */
 export const NOTE_OFFSET = 512;
@@ -28,147 +18,191 @@ const FREELIST_PAGE = 2;
 const CHILDREN = 118;
 /** A leaf takes further pages until it is this full, because etcd's quota counts the gaps. */
 const FILL_MIN = 0.9;
-const PIECE_BYTES = 256 * 1024;
 
 interface Child {
-  readonly key: Buffer;
+  readonly key: Uint8Array;
   readonly id: number;
 }
 
-interface TreeNode {
-  readonly id: number;
-  readonly pages: number;
-  readonly type: number;
-  readonly elements: readonly ((BboltEntry & { readonly flags?: number }) | Child)[];
-}
+/** Takes the entries of one top-level bucket after the other, each bucket's in key order. */
+export class BboltWriter {
+  /** Complete pages. The buffers take turns, so that one is filled while the other is written. */
+  #pages: Uint8Array = new Uint8Array(0);
+  #spare: Uint8Array = new Uint8Array(0);
+  #pagesBytes = 0;
+  #nextId = FREELIST_PAGE + 1;
+  /** The keys and values of the open leaf, and the length of each. */
+  #leaf: Uint8Array = new Uint8Array(0);
+  #leafBytes = 0;
+  #lengths: number[] = [];
+  /** The open bucket's nodes that have no parent yet, by height. */
+  #levels: Child[][] = [];
+  readonly #roots = new Map<string, number>();
 
-type Buckets = Readonly<Record<string, BucketSource>>;
+  /** The size of the pages that {@link take} would return. */
+  get pendingBytes(): number {
+    return this.#pagesBytes;
+  }
 
-/** Encodes top-level buckets, with `note` at {@link NOTE_OFFSET}. */
-export async function encodeBbolt(buckets: Buckets, note: Uint8Array): Promise<SizedStream> {
-  let root = { id: 0, pages: 0 };
-  for await (const nodes of layOut(buckets, 'measure')) root = nodes.at(-1) ?? root;
-  const pages = root.id + root.pages;
-  async function* pieces(): AsyncGenerator<Uint8Array> {
-    const first = encodeMeta(0, root.id, pages);
-    first.set(note, NOTE_OFFSET);
-    yield first;
-    yield encodeMeta(1, root.id, pages);
-    const nodes: TreeNode[] = [{ id: FREELIST_PAGE, pages: 1, type: FREELIST, elements: [] }];
-    for await (const batch of layOut(buckets, 'write')) {
-      for (const node of batch) {
-        const pendingBytes = (node.id - (nodes[0] as TreeNode).id) * PAGE_BYTES;
-        if (pendingBytes >= PIECE_BYTES) yield encodeNodes(nodes.splice(0));
-        nodes.push(node);
-      }
+  /** Adds an entry to the open bucket. Returns its place, which the caller fills at once. */
+  reserve(keyBytes: number, valueBytes: number): Uint8Array {
+    const bytes = this.#leafNodeBytes();
+    const room = pagesFor(bytes) * PAGE_BYTES;
+    const fits = bytes + ELEMENT_BYTES + keyBytes + valueBytes <= room;
+    if (!fits && bytes >= FILL_MIN * room) this.#adopt(0, this.#placeLeaf(0));
+    return this.#stage(keyBytes, valueBytes);
+  }
+
+  add(key: Uint8Array, value: Uint8Array): void {
+    const place = this.reserve(key.length, value.length);
+    place.set(key);
+    place.set(value, key.length);
+  }
+
+  /** Names the open bucket, and opens the next. */
+  endBucket(name: string): void {
+    assert(!this.#roots.has(name), 'a bucket is written once', { name });
+    const levels = this.#levels;
+    this.#adopt(0, this.#placeLeaf(0));
+    let height = 0;
+    for (; height < levels.length - 1 || levels[height]?.length !== 1; height++) {
+      this.#adopt(height + 1, this.#placeBranch(levels[height] as Child[]));
     }
-    yield encodeNodes(nodes);
+    this.#roots.set(name, (levels[height]?.[0] as Child).id);
+    this.#levels = [];
   }
-  return { bytes: pages * PAGE_BYTES, pieces: pieces() };
-}
 
-/** All nodes in the order of their pages, in batches. The last one lists the buckets. */
-async function* layOut(buckets: Buckets, purpose: Purpose): AsyncGenerator<readonly TreeNode[]> {
-  let nextId = FREELIST_PAGE + 1;
-  const place: Place = (type, elements) => {
-    const pages = pagesFor(elements.reduce((sum, each) => sum + sizeOf(each), HEADER_BYTES));
-    nextId += pages;
-    return { id: nextId - pages, pages, type, elements };
-  };
-  const headers = [];
-  for (const name of Object.keys(buckets).sort()) {
-    const value = Buffer.alloc(BUCKET_BYTES);
-    const entries = (buckets[name] as BucketSource)(purpose);
-    value.writeBigUInt64LE(BigInt(yield* layOutTree(entries, place)));
-    headers.push({ key: Buffer.from(name), value, flags: IS_BUCKET });
+  /** The pages since the last call. They stay unchanged until the next call. */
+  take(): Uint8Array {
+    const pages = this.#pages.subarray(0, this.#pagesBytes);
+    [this.#pages, this.#spare] = [this.#spare, this.#pages];
+    this.#pagesBytes = 0;
+    return pages;
   }
-  yield [place(LEAF, headers)];
-}
 
-/** Gives a node the next free pages. */
-type Place = (type: number, elements: TreeNode['elements']) => TreeNode;
+  /**
+   * Adds the list of the buckets, which is the last page to take. Returns the size of the database,
+   * and the pages that precede all taken ones, with `note` at {@link NOTE_OFFSET}.
+   */
+  finish(note: Uint8Array): { readonly bytes: number; readonly head: Uint8Array } {
+    assert(this.#lengths.length === 0, 'every bucket has ended');
+    for (const name of [...this.#roots.keys()].sort()) {
+      const place = this.#stage(name.length, BUCKET_BYTES).fill(0);
+      place.set(Buffer.from(name, 'latin1'));
+      writeU64(viewOf(place), name.length, this.#roots.get(name) as number, true);
+    }
+    const root = this.#placeLeaf(IS_BUCKET).id;
+    const head = Buffer.alloc((FREELIST_PAGE + 1) * PAGE_BYTES);
+    for (const id of [0, 1]) writeMeta(head.subarray(id * PAGE_BYTES), id, root, this.#nextId);
+    writeHeader(viewOf(head), FREELIST_PAGE * PAGE_BYTES, { id: FREELIST_PAGE, type: FREELIST });
+    head.set(note, NOTE_OFFSET);
+    return { bytes: this.#nextId * PAGE_BYTES, head };
+  }
 
-/** Yields the nodes of one bucket, and returns its root page. */
-async function* layOutTree(
-  batches: ReturnType<BucketSource>,
-  place: Place,
-): AsyncGenerator<readonly TreeNode[], number> {
-  /** The nodes that have no parent yet, by height. */
-  const levels: Child[][] = [];
-  const placed: TreeNode[] = [];
-  function add(height: number, elements: TreeNode['elements']): void {
-    const node = place(height === 0 ? LEAF : BRANCH, elements);
-    placed.push(node);
-    const level = (levels[height] ??= []);
-    level.push({ key: Buffer.from(elements[0]?.key ?? []), id: node.id });
+  #stage(keyBytes: number, valueBytes: number): Uint8Array {
+    const start = this.#leafBytes;
+    this.#leafBytes += keyBytes + valueBytes;
+    this.#leaf = withRoom(this.#leaf, start, this.#leafBytes);
+    this.#lengths.push(keyBytes, valueBytes);
+    return this.#leaf.subarray(start, this.#leafBytes);
+  }
+
+  #leafNodeBytes(): number {
+    return HEADER_BYTES + (this.#lengths.length / 2) * ELEMENT_BYTES + this.#leafBytes;
+  }
+
+  #adopt(height: number, child: Child): void {
+    const level = (this.#levels[height] ??= []);
+    level.push(child);
     // Two stay for the last branch: bbolt panics when it deletes below one with a single child.
-    if (level.length === CHILDREN + 2) add(height + 1, level.splice(0, CHILDREN));
+    if (level.length < CHILDREN + 2) return;
+    this.#adopt(height + 1, this.#placeBranch(level.splice(0, CHILDREN)));
   }
-  const leaf: BboltEntry[] = [];
-  let bytes = HEADER_BYTES;
-  for await (const batch of batches) {
-    for (const entry of batch) {
-      const room = pagesFor(bytes) * PAGE_BYTES;
-      if (bytes + sizeOf(entry) > room && bytes >= FILL_MIN * room) {
-        add(0, leaf.splice(0));
-        bytes = HEADER_BYTES;
-      }
-      leaf.push(entry);
-      bytes += sizeOf(entry);
+
+  #placeLeaf(flags: number): Child {
+    const lengths = this.#lengths;
+    const count = lengths.length / 2;
+    const { id, node, view } = this.#place(LEAF, count, this.#leafNodeBytes());
+    let end = HEADER_BYTES + count * ELEMENT_BYTES;
+    node.set(this.#leaf.subarray(0, this.#leafBytes), end);
+    for (let index = 0; index < count; index++) {
+      const at = HEADER_BYTES + index * ELEMENT_BYTES;
+      const keyBytes = lengths[2 * index] as number;
+      const valueBytes = lengths[2 * index + 1] as number;
+      view.setUint32(at, flags, true);
+      view.setUint32(at + 4, end - at, true);
+      view.setUint32(at + 8, keyBytes, true);
+      view.setUint32(at + 12, valueBytes, true);
+      end += keyBytes + valueBytes;
     }
-    yield placed.splice(0);
+    this.#lengths = [];
+    this.#leafBytes = 0;
+    return { key: copyBytes(this.#leaf.subarray(0, lengths[0] ?? 0)), id };
   }
-  add(0, leaf);
-  for (let height = 0; ; height++) {
-    const level = levels[height] as Child[];
-    if (level.length === 1 && height === levels.length - 1) {
-      yield placed;
-      return (level[0] as Child).id;
+
+  #placeBranch(children: readonly Child[]): Child {
+    let end = HEADER_BYTES + children.length * ELEMENT_BYTES;
+    const bytes = children.reduce((sum, { key }) => sum + key.length, end);
+    const { id, node, view } = this.#place(BRANCH, children.length, bytes);
+    for (const [index, child] of children.entries()) {
+      const at = HEADER_BYTES + index * ELEMENT_BYTES;
+      view.setUint32(at, end - at, true);
+      view.setUint32(at + 4, child.key.length, true);
+      writeU64(view, at + 8, child.id, true);
+      node.set(child.key, end);
+      end += child.key.length;
     }
-    add(height + 1, level);
+    return { key: (children[0] as Child).key, id };
+  }
+
+  /** Gives a node of `bytes` the next free pages. The caller writes all that follows its header. */
+  #place(
+    type: number,
+    count: number,
+    bytes: number,
+  ): { readonly id: number; readonly node: Uint8Array; readonly view: DataView } {
+    const id = this.#nextId;
+    const pages = pagesFor(bytes);
+    const start = this.#pagesBytes;
+    this.#nextId += pages;
+    this.#pagesBytes += pages * PAGE_BYTES;
+    this.#pages = withRoom(this.#pages, start, this.#pagesBytes);
+    const node = this.#pages.subarray(start, this.#pagesBytes).fill(0, bytes);
+    const view = viewOf(node);
+    writeHeader(view, 0, { id, type, count, pages });
+    return { id, node, view };
   }
 }
 
-function sizeOf(element: BboltEntry | Child): number {
-  return ELEMENT_BYTES + element.key.length + ('value' in element ? element.value.length : 0);
+/** `bytes`, or a longer buffer with its first `usedBytes`. */
+function withRoom(bytes: Uint8Array, usedBytes: number, neededBytes: number): Uint8Array {
+  if (neededBytes <= bytes.length) return bytes;
+  const longer = new Uint8Array(2 * neededBytes);
+  longer.set(bytes.subarray(0, usedBytes));
+  return longer;
 }
 
 function pagesFor(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES);
 }
 
-function encodeNodes(nodes: readonly TreeNode[]): Buffer {
-  const bytes = Buffer.alloc(nodes.reduce((sum, { pages }) => sum + pages, 0) * PAGE_BYTES);
-  let at = 0;
-  for (const node of nodes) {
-    writeNode(bytes.subarray(at), node);
-    at += node.pages * PAGE_BYTES;
-  }
-  return bytes;
+interface PageHeader {
+  readonly id: number;
+  readonly type: number;
+  readonly count?: number;
+  readonly pages?: number;
 }
 
-function writeNode(page: Buffer, { id, pages, type, elements }: TreeNode): void {
-  page.writeBigUInt64LE(BigInt(id), 0);
-  page.writeUInt16LE(type, 8);
-  page.writeUInt16LE(elements.length, 10);
-  page.writeUInt32LE(pages - 1, 12);
-  let end = HEADER_BYTES + elements.length * ELEMENT_BYTES;
-  for (const [index, element] of elements.entries()) {
-    const at = HEADER_BYTES + index * ELEMENT_BYTES;
-    const fields = 'value' in element ? at + 4 : at;
-    page.writeUInt32LE(end - at, fields);
-    page.writeUInt32LE(element.key.length, fields + 4);
-    end += element.key.copy(page, end);
-    if ('value' in element) {
-      page.writeUInt32LE(element.flags ?? 0, at);
-      page.writeUInt32LE(element.value.length, at + 12);
-      end += element.value.copy(page, end);
-    } else page.writeBigUInt64LE(BigInt(element.id), at + 8);
-  }
+function writeHeader(view: DataView, at: number, header: PageHeader): void {
+  const { id, type, count = 0, pages = 1 } = header;
+  writeU64(view, at, id, true);
+  view.setUint16(at + 8, type, true);
+  view.setUint16(at + 10, count, true);
+  view.setUint32(at + 12, pages - 1, true);
 }
 
-function encodeMeta(id: number, root: number, pages: number): Buffer {
-  const page = encodeNodes([{ id, pages: 1, type: META, elements: [] }]);
+function writeMeta(page: Buffer, id: number, root: number, pages: number): void {
+  writeHeader(viewOf(page), 0, { id, type: META });
   const meta = page.subarray(HEADER_BYTES);
   meta.writeUInt32LE(MAGIC, 0);
   meta.writeUInt32LE(VERSION, 4);
@@ -178,5 +212,4 @@ function encodeMeta(id: number, root: number, pages: number): Buffer {
   meta.writeBigUInt64LE(BigInt(pages), 40);
   meta.writeBigUInt64LE(BigInt(id), 48);
   meta.writeBigUInt64LE(fnv1a(meta.subarray(0, 56)), 56);
-  return page;
 }

@@ -19,8 +19,8 @@ import { run } from '../../../cluster-test/launch/kubectl';
 import { KEELSON } from '../../../cluster-test/launch/process-cluster';
 import type { KeyValue, Revision } from '../../../store';
 import { writeSnapshotFile } from '../../../store/backup/snapshot-file';
-import { MemoryEngine } from '../../../store/engine';
-import { buildSnapshot, SnapshotCheck, StateStore } from '../../../store/state';
+import { KeyIndex } from '../../../store/mvcc';
+import { ForeignSnapshot, StateStore } from '../../../store/state';
 import { withStoppedMember } from '../../admin/offline-member';
 import { restoreCluster, restoreMember } from '../../admin/restore';
 import { requireMemberFile } from '../../data-dir/member-file';
@@ -75,14 +75,12 @@ function databaseOf(bytes: Buffer): Bbolt {
   return new Bbolt({ size: bytes.length, read: (target, at) => void bytes.copy(target, 0, at) });
 }
 
-/** Converts in memory, and returns the verified snapshot. */
-async function convert(bytes: Buffer): Promise<SnapshotCheck> {
-  const state = readEtcdState(databaseOf(bytes), true, '');
-  const { header, pieces } = await buildSnapshot(state, new MemoryEngine(), true);
-  const check = new SnapshotCheck(header);
-  for await (const piece of pieces()) check.look(piece);
-  check.finish();
-  return check;
+/** Converts in memory, and returns the digest of the content. */
+function convert(bytes: Buffer): string {
+  const open = () => readEtcdState(databaseOf(bytes), true, '');
+  const snapshot = new ForeignSnapshot(open, { keepsHistory: true, madeMs: 0 });
+  Array.from(snapshot.records(new KeyIndex()));
+  return snapshot.digest;
 }
 
 t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) => {
@@ -211,24 +209,18 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
   await t.test('are rejected if they change meanwhile, and the restore is repeated', async (t) => {
     const path = newPath(database);
     const options = { dataDir: newPath(), bumpRevision: 0, skipHashCheck: true };
-    const changeCount = [...databaseOf(database).entries('key')].length;
     const touch = () => utimesSync(path, 1, 1);
     const changed = database.toString('latin1').replaceAll('abcabc', 'abcabd');
     const overwrite = () => writeFileSync(path, changed, 'latin1');
-    for (const [change, error] of [
-      [touch, /changed while it was read. Stop etcd first/],
-      [overwrite, /is corrupt: the value of record 10 "large" changed while it was read/],
-    ] as const) {
-      let changes = 0;
-      const onProgress = (step: string) => {
-        if (step === 'converting' && ++changes === changeCount) change();
-      };
+    for (const change of [touch, overwrite]) {
+      const onProgress = (step: string) => step.startsWith('restoring') && change();
+      const error = /changed while it was read. Stop etcd first/;
       await t.rejects(restoreMember(path, options, onProgress), error);
       t.notOk(existsSync(options.dataDir));
     }
     const steps = new Set<string>();
     await restoreMember(file, options, (step) => steps.add(step));
-    t.same([...steps], ['checking', 'converting', 'restoring default']);
+    t.same([...steps], ['checking', 'restoring default']);
   });
 
   await t.test('do not reveal the token secret', async (t) => {
@@ -312,7 +304,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
   });
 
   await t.test('lose no key unnoticed through a flipped bit in the tree', async (t) => {
-    const { keys, header } = await convert(database);
+    const intact = convert(database);
     const size = database.readUInt32LE(24);
     const random = new SeededRandom('bbolt');
     let rejected = 0;
@@ -324,9 +316,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
       const bytes = Buffer.from(database);
       bytes[at]! ^= 1 << random.below(8);
       try {
-        const found = await convert(bytes);
-        const isSame =
-          found.keys === keys && Buffer.from(found.header.appliedValue).equals(header.appliedValue);
+        const isSame = convert(bytes) === intact;
         if (isInTree && !isSame) t.fail(`byte ${at} changed the state`);
       } catch (error) {
         if (!(error instanceof RangeError)) throw error;

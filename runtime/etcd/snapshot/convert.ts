@@ -1,26 +1,25 @@
 /**
- * Reads etcd's database as a keelson snapshot. A file from `etcdctl snapshot save` is the database
- * followed by its SHA-256; a member's `db` has no checksum.
+ * Opens a backup for a restore, whether keelson or etcd wrote it. A file from `etcdctl snapshot save`
+ * is etcd's database followed by its SHA-256; a member's `db` has no checksum.
  */
-import { closeSync, existsSync, openSync, readSync } from 'node:fs';
-import { rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { CommandError } from '../../../base/failure';
+import { inCurrentFormat } from '../../../store/backup/current-format';
 import type { OnProgress } from '../../../store/backup/progress';
-import type { StreamedSnapshot } from '../../../store/backup/restore';
-import { isEtcdSnapshot } from '../../../store/backup/snapshot-file';
-import type { KvEngine } from '../../../store/engine';
-import { openLevelEngine } from '../../../store/engine/level/level-engine';
-import { buildSnapshot, type BuiltSnapshot, type ForeignChange } from '../../../store/state';
-import { makePrivateDirectory } from '../../data-dir/data-directory';
+import type { Restorable } from '../../../store/backup/restore';
+import { isEtcdSnapshot, openSnapshotFile, readState } from '../../../store/backup/snapshot-file';
+import { trailingDigest, verifiedDigest } from '../../../store/backup/snapshot-file';
+import type { Revision } from '../../../store/kv';
+import { isLegacySnapshot } from '../../../store/legacy';
+import { ForeignSnapshot, type ForeignChange, type ForeignState } from '../../../store/state';
 import { Bbolt, type BboltFile } from './bbolt';
-import { checkOrigin, HASH_BYTES, hasRightChecksum } from './etcd-file-check';
-import { readEtcdState } from './etcd-state';
+import { checkOrigin, HASH_BYTES } from './etcd-file-check';
+import { readEtcdState, type EtcdState } from './etcd-state';
 import type { Origin } from './origin';
 import { checkStopped, findDatabase } from './stopped-etcd';
 
 export interface ConvertOptions {
-  /** A directory to create for temporary files. It is removed afterwards. */
+  /** A directory to create if an earlier release wrote the file. It is removed afterwards. */
   readonly scratch: string;
   readonly skipHashCheck: boolean;
   readonly keepsHistory: boolean;
@@ -30,17 +29,18 @@ export interface ConvertOptions {
   readonly requestBytesMax?: number | undefined;
 }
 
-/** A keelson snapshot, and what the user must know about its source. */
+/** A snapshot, and what the user must know about its source. */
 export interface SnapshotSource {
-  /** The path of keelson's file, or the content of etcd's. Neither has its records verified. */
-  readonly snapshot: string | StreamedSnapshot;
+  /** The path of a file in today's format, which is not verified yet, or the content of another. */
+  readonly snapshot: string | Restorable;
   readonly isFromEtcd: boolean;
-  readonly warnings: readonly string[];
+  /** Known once the snapshot has been read. */
+  readonly warnings: () => readonly string[];
 }
 
 const SECTOR_BYTES = 512;
 
-/** Runs `use` on the snapshot in `source`. That of etcd's database is readable until it ends. */
+/** Runs `use` on the snapshot in `source`, which is readable until that ends. */
 export async function withKeelsonSnapshot<T>(
   source: string,
   options: ConvertOptions,
@@ -48,60 +48,85 @@ export async function withKeelsonSnapshot<T>(
 ): Promise<T> {
   const isDirectory = existsSync(source) && statSync(source).isDirectory();
   const path = isDirectory ? findDatabase(source) : source;
-  if (!(await isEtcdSnapshot(path)))
-    return use({ snapshot: path, isFromEtcd: false, warnings: [] });
+  if (await isEtcdSnapshot(path)) return withDatabase(path, options, use);
+  const own = { isFromEtcd: false, warnings: () => [] };
+  const file = await openSnapshotFile(path);
+  if (!isLegacySnapshot(file.header)) return use({ ...own, snapshot: path });
+  const digest = await verifiedDigest(file, options.onProgress);
+  const pieces = () => counted(readState(file), options.onProgress);
+  return inCurrentFormat({ header: file.header, pieces }, options.scratch, (current) =>
+    use({ ...own, snapshot: { ...current, digest } }),
+  );
+}
+
+async function withDatabase<T>(
+  path: string,
+  options: ConvertOptions,
+  use: (source: SnapshotSource) => Promise<T>,
+): Promise<T> {
   const { mtimeMs } = statSync(path);
   const origin = await checkOrigin(path, options);
   const doubt = origin === undefined ? await checkSource(path, options) : undefined;
-  return withWorkspace(path, options.scratch, async (workspace) => {
-    const isUnverified = doubt !== undefined;
-    const { header, keys, pieces, warnings } = await convert(
-      workspace,
-      { isUnverified, origin },
-      options,
-    ).catch((error: unknown) => {
-      throw explained(path, error);
-    });
-    async function* checkedPieces(): AsyncGenerator<Uint8Array> {
-      try {
-        yield* pieces();
-      } catch (error) {
-        throw explained(path, error);
-      }
-      if (isUnverified && statSync(path).mtimeMs !== mtimeMs) {
-        throw new CommandError(`${path} changed while it was read. Stop etcd first.`);
-      }
-    }
-    if (doubt !== undefined) warnings.push(doubt);
-    if (origin?.mayBeStale === true)
-      warnings.push(`${path} was saved without a leader, so it may be stale.`);
-    // Equal sources must give equal snapshots, from which members derive their cluster id.
-    const snapshot = { madeMs: origin?.madeMs ?? 0, header, keys, pieces: checkedPieces };
-    return use({ snapshot, isFromEtcd: origin === undefined, warnings });
-  });
-}
-
-/** etcd's open database, and an empty engine that sorts its changes. */
-interface Workspace {
-  readonly file: BboltFile;
-  readonly engine: KvEngine;
-}
-
-async function withWorkspace<T>(
-  path: string,
-  scratch: string,
-  use: (workspace: Workspace) => Promise<T>,
-): Promise<T> {
   const descriptor = openSync(path, 'r');
   try {
-    makePrivateDirectory(scratch);
-    const file = fileOf(descriptor, statSync(path).size);
-    const directory = join(scratch, 'state');
-    const engine = await openLevelEngine({ directory, isCompressed: false });
-    return await use({ file, engine }).finally(() => engine.close());
+    const database = { path, descriptor, mtimeMs, origin };
+    const isStrict = doubt !== undefined || options.keepsHistory;
+    const open = (): EtcdState => readDatabase(database, isStrict, options.tokenSeed);
+    const snapshot = new ForeignSnapshot(open, { ...options, madeMs: origin?.madeMs ?? 0 });
+    const { alarms } = open();
+    const warnings = (): string[] => [
+      ...(origin === undefined ? alarms : []).map(
+        (alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`,
+      ),
+      ...snapshot.missingLeases.map((id) => `Lease ${id} is missing, so its keys never expire.`),
+      ...snapshot.largeKeys.map(
+        (key) =>
+          `Key ${key} can be read, but written again only with a higher --max-request-bytes.`,
+      ),
+      ...(doubt === undefined ? [] : [doubt]),
+      ...(origin?.mayBeStale ? [`${path} was saved without a leader, so it may be stale.`] : []),
+    ];
+    return await use({ snapshot, isFromEtcd: origin === undefined, warnings });
   } finally {
     closeSync(descriptor);
-    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+/** etcd's open database. `mtimeMs` is from before its checksum was verified. */
+interface Database {
+  readonly path: string;
+  readonly descriptor: number;
+  readonly mtimeMs: number;
+  readonly origin: Origin | undefined;
+}
+
+/** Begins one pass. Its errors name the file. */
+function readDatabase(
+  { path, descriptor, mtimeMs, origin }: Database,
+  isStrict: boolean,
+  tokenSeed: string,
+): EtcdState {
+  function* checked(changes: ForeignState['changes']): Generator<ForeignChange> {
+    try {
+      yield* changes;
+    } catch (error) {
+      throw explained(path, error);
+    }
+    if (fstatSync(descriptor).mtimeMs === mtimeMs) return;
+    throw new CommandError(`${path} changed while it was read. Stop etcd first.`);
+  }
+  try {
+    const file = fileOf(descriptor, fstatSync(descriptor).size);
+    const state = readEtcdState(new Bbolt(file), isStrict, tokenSeed);
+    // Once etcd has run on a database, what keelson noted about its leases is out of date.
+    const exact = origin && {
+      revision: origin.revision as Revision,
+      elapsedSeconds: state.notedSeconds,
+    };
+    const refuse = (what: string): Error => corrupt(path, what);
+    return { ...state, ...exact, changes: checked(state.changes), refuse };
+  } catch (error) {
+    throw explained(path, error);
   }
 }
 
@@ -109,7 +134,7 @@ async function withWorkspace<T>(
 async function checkSource(path: string, options: ConvertOptions): Promise<string | undefined> {
   const length = statSync(path).size - HASH_BYTES;
   if (length > 0 && length % SECTOR_BYTES === 0) {
-    if (await hasRightChecksum(path, length, options.onProgress)) return undefined;
+    if ((await trailingDigest(path, length, options.onProgress)) !== undefined) return undefined;
     const mismatch = 'SHA-256 checksum mismatch';
     if (!options.skipHashCheck) throw corrupt(path, mismatch);
     return `${path} is corrupt (${mismatch}), so restored keys and values may be wrong.`;
@@ -128,40 +153,14 @@ async function checkSource(path: string, options: ConvertOptions): Promise<strin
   );
 }
 
-async function convert(
-  { file, engine }: Workspace,
-  { isUnverified, origin }: { readonly isUnverified: boolean; readonly origin: Origin | undefined },
-  { keepsHistory, tokenSeed, onProgress, requestBytesMax }: ConvertOptions,
-): Promise<BuiltSnapshot & { readonly warnings: string[] }> {
-  const state = readEtcdState(new Bbolt(file), isUnverified || keepsHistory, tokenSeed);
-  // Once etcd has run on a database, what keelson noted about its leases is out of date.
-  const exact = origin && { revision: origin.revision, elapsedSeconds: state.notedSeconds };
-  const built = await buildSnapshot(
-    { ...state, ...exact, changes: countedChanges(state.changes, onProgress) },
-    engine,
-    keepsHistory,
-    requestBytesMax,
-  );
-  const warnings = [
-    ...(origin === undefined ? state.alarms : []).map(
-      (alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`,
-    ),
-    ...built.missingLeases.map((id) => `Lease ${id} is missing, so its keys never expire.`),
-    ...built.largeKeys.map(
-      (key) => `Key ${key} can be read, but written again only with a higher --max-request-bytes.`,
-    ),
-  ];
-  return { ...built, warnings };
-}
-
-function* countedChanges(
-  changes: Iterable<ForeignChange>,
+async function* counted(
+  pieces: AsyncIterable<Uint8Array>,
   onProgress?: OnProgress,
-): Generator<ForeignChange> {
+): AsyncGenerator<Uint8Array> {
   let bytes = 0;
-  for (const change of changes) {
-    onProgress?.('converting', (bytes += change.key.length + (change.pair?.value.length ?? 0)));
-    yield change;
+  for await (const piece of pieces) {
+    onProgress?.('converting', (bytes += piece.length));
+    yield piece;
   }
 }
 

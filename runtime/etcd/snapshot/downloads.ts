@@ -7,9 +7,8 @@ import { GrpcError } from '../../../store/etcd/grpc';
 import type { SnapshotDownload, SnapshotPiece } from '../../../store/etcd/served-member';
 import { READING_LIMITS } from '../../../store/replica/snapshots/snapshot-readings';
 import type { SnapshotReading } from '../../../store/wire';
-import { EntrySorter } from './entry-sorter';
 import { encodeEtcdFile } from './etcd-file';
-import { NoScratchSpace, type ScratchDisk } from './scratch-file';
+import { NoScratchSpace, Spool, type ScratchDisk } from './spool';
 
 const NO_SPACE_REMEDY =
   "Free space on the member's disk, or use keelson snapshot save, which needs none there.";
@@ -26,7 +25,7 @@ export interface DownloadParts {
 /** A download holds a temporary file after its reading has ended, so it has limits too. */
 export class Downloads {
   readonly #parts: DownloadParts;
-  readonly #sorters = new Set<EntrySorter>();
+  readonly #spools = new Set<Spool>();
 
   constructor(parts: DownloadParts) {
     this.#parts = parts;
@@ -49,41 +48,41 @@ export class Downloads {
     const { disk, clock, logger } = this.#parts;
     const onProgress = loggedProgress(clock, (line) => logger.info(line));
     const { readingsMax, pieceBytes } = READING_LIMITS;
-    if (this.#sorters.size >= readingsMax) {
+    if (this.#spools.size >= readingsMax) {
       throw storeError('STORE_OVERLOADED', 'Too many concurrent snapshot downloads');
     }
-    const sorter = new EntrySorter(disk, signal);
-    this.#sorters.add(sorter);
+    const spool = new Spool(disk);
+    this.#spools.add(spool);
     let reading: SnapshotReading | undefined;
     let cancelTimeout: Cancel | undefined;
     try {
       reading = await open();
       const head = { madeMs: clock.wallMs(), header: reading.header };
-      const file = await encodeEtcdFile(head, piecesOf(reading, signal, onProgress), sorter);
+      const file = await encodeEtcdFile(head, piecesOf(reading, signal, onProgress), spool);
       let remainingBytes = file.bytes;
       for await (const piece of file.pieces) {
         for (let at = 0; at < piece.length; at += pieceBytes) {
           const blob = piece.subarray(at, at + pieceBytes);
           remainingBytes -= blob.length;
           onProgress('sending a snapshot', file.bytes - remainingBytes);
-          cancelTimeout = clock.after(STALLED_MS, () => void this.#release(sorter));
+          cancelTimeout = clock.after(STALLED_MS, () => void this.#release(spool));
           yield { blob, remainingBytes };
           cancelTimeout();
-          if (remainingBytes === 0 || this.#sorters.has(sorter)) continue;
+          if (remainingBytes === 0 || this.#spools.has(spool)) continue;
           throw storeError('STORE_STOPPED', 'Snapshot download aborted: the client was idle');
         }
       }
     } finally {
       cancelTimeout?.();
       reading?.close();
-      await this.#release(sorter);
+      await this.#release(spool);
     }
   }
 
-  async #release(sorter: EntrySorter): Promise<void> {
-    this.#sorters.delete(sorter);
+  async #release(spool: Spool): Promise<void> {
+    this.#spools.delete(spool);
     // The file's content is no longer needed, so a failure loses nothing.
-    await sorter.close().catch(() => undefined);
+    await spool.close().catch(() => undefined);
   }
 }
 

@@ -1,56 +1,49 @@
 /** Turns the records of a keelson snapshot into the buckets that `etcd-state.ts` describes. */
+import { assert } from '../../../base/assert';
 import { EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { hexIdToBytes } from '../../../base/encoding/hex-id';
+import { writeU64 } from '../../../base/encoding/safe-integer';
 import { shownAlarms, type Alarm as StoreAlarm } from '../../../store/alarm';
 import type { EngineEntry } from '../../../store/engine';
-import { ALARM_TYPES, KeyValue, type Given } from '../../../store/etcd/proto';
+import { ALARM_TYPES, KeyValue } from '../../../store/etcd/proto';
 import { toMessage } from '../../../store/etcd/services/auth-calls';
 import type { LogMarks } from '../../../store/founding';
-import { decodeAlarm, decodeAuth, decodeCurrent, decodeHistory } from '../../../store/mvcc';
-import { decodeLease, decodeMember, decodeRevisionLog, NAMESPACE } from '../../../store/mvcc';
-import type { MemberRecord } from '../../../store/mvcc';
+import { decodeAlarm, decodeAuth } from '../../../store/mvcc';
+import { decodeLease, decodeMember, NAMESPACE } from '../../../store/mvcc';
+import type { MemberRecord, StoredChange } from '../../../store/mvcc';
 import { recordedLogs } from '../../../store/replica/membership/log-mark';
-import type { BucketSource } from './bbolt-writer';
-import type { EntrySorter } from './entry-sorter';
+import type { CheckedRecord } from '../../../store/state';
+import type { BboltWriter } from './bbolt-writer';
 import { Alarm, Lease, Role, User } from './generated/records';
 
 type Pair = readonly [key: Uint8Array | string, value: Uint8Array];
+type Buckets = Readonly<Record<string, readonly Pair[]>>;
 
 const LOCATION = 'a snapshot';
+/** The length of a put's key. That of a deletion has a mark more. */
+const REVISION_BYTES = 17;
+const SEPARATOR = 0x5f;
+const DELETION_MARK = 0x74;
 
-/** Collects one snapshot. Key versions go to the sorter; a member has the rest in memory too. */
+/** Writes one snapshot: its changes at once, and at the end what a member has in memory too. */
 export class EtcdBuckets {
-  readonly #sorter: EntrySorter;
+  readonly #writer: BboltWriter;
   readonly #compactRevision: number;
   readonly #leases: Pair[] = [];
   readonly #members = new Map<string, MemberRecord>();
   readonly #alarms: StoreAlarm[] = [];
   readonly #auth: EngineEntry[] = [];
   #lastMain = 0;
-  #encoded = new Uint8Array(0);
 
-  constructor(sorter: EntrySorter, compactRevision: number) {
-    this.#sorter = sorter;
+  constructor(writer: BboltWriter, compactRevision: number) {
+    this.#writer = writer;
     this.#compactRevision = compactRevision;
   }
 
-  /** Leaves out what a compaction has yet to remove, since it may have removed a part. */
-  async add({ key, value }: EngineEntry): Promise<void> {
+  /** Takes the records in the order of a snapshot. */
+  add({ key, value, change }: CheckedRecord): void {
+    if (change !== undefined) return this.#addChange(change);
     switch (key[0] as number) {
-      case NAMESPACE.current: {
-        const { keyValue, modSub } = decodeCurrent(LOCATION, key, value);
-        return this.#addChange(keyValue.modRevision, modSub, '', this.#encode(keyValue));
-      }
-      case NAMESPACE.history: {
-        const { keyValue, sub, supersededMain } = decodeHistory(LOCATION, key, value);
-        if (supersededMain < this.#compactRevision) return;
-        return this.#addChange(keyValue.modRevision, sub, '', this.#encode(keyValue));
-      }
-      case NAMESPACE.revisionLog: {
-        const change = decodeRevisionLog(LOCATION, key, value);
-        if (change.type === 'put' || change.main < this.#compactRevision) return;
-        return this.#addChange(change.main, change.sub, 't', KeyValue.encode({ key: change.key }));
-      }
       case NAMESPACE.lease: {
         const { leaseId: id, ttlSeconds: ttl, ...lease } = decodeLease(LOCATION, key, value);
         const elapsed = ttl - lease.remainingSeconds;
@@ -77,35 +70,46 @@ export class EtcdBuckets {
     return recordedLogs(this.#members.values());
   }
 
-  /** The buckets, after the last record. A restore fills those of the members. */
-  async finish(): Promise<Record<string, BucketSource>> {
-    const compacted = this.#compactRevision;
+  /** Ends all buckets, after the last record. A restore fills those of the members. */
+  finish(): void {
+    const writer = this.#writer;
+    const compacted = revisionKey(this.#compactRevision);
     // etcdutl takes the last record's revision for the store's, so --bump-revision could lower it.
-    if (this.#lastMain < compacted) await this.#addChange(compacted, 0, 't', EMPTY_BYTES);
-    const compactions = compacted > 0 ? ['scheduledCompactRev', 'finishedCompactRev'] : [];
-    return {
-      key: (purpose) => this.#sorter.batches(purpose),
-      meta: bucketOf(compactions.map((name) => [name, revisionKey(compacted, 0, '')])),
-      lease: bucketOf(this.#leases),
-      alarm: bucketOf(shownAlarms(this.#alarms, this.#members).map(alarmPair)),
+    if (this.#lastMain < this.#compactRevision) {
+      writer.add(Uint8Array.of(...compacted, DELETION_MARK), EMPTY_BYTES);
+    }
+    writer.endBucket('key');
+    const compactions =
+      this.#compactRevision > 0 ? ['scheduledCompactRev', 'finishedCompactRev'] : [];
+    const buckets: Buckets = {
+      meta: compactions.map((name) => [name, compacted]),
+      lease: this.#leases,
+      alarm: shownAlarms(this.#alarms, this.#members).map(alarmPair),
       ...authBuckets(this.#auth),
-      cluster: bucketOf([]),
-      members: bucketOf([]),
-      members_removed: bucketOf([]),
+      cluster: [],
+      members: [],
+      members_removed: [],
     };
+    for (const [name, pairs] of Object.entries(buckets)) {
+      const entries = pairs.map(([key, value]) => ({ key: Buffer.from(key), value }));
+      entries.sort((a, b) => a.key.compare(b.key));
+      for (const { key, value } of entries) writer.add(key, value);
+      writer.endBucket(name);
+    }
   }
 
-  /** Valid until the next call. The sorter copies it, and new memory costs more than encoding. */
-  #encode(pair: Given<KeyValue>): Uint8Array {
-    return KeyValue.encodePooled(pair, 0, (size) => {
-      if (size > this.#encoded.length) this.#encoded = new Uint8Array(2 * size);
-      return this.#encoded.subarray(0, size);
-    });
-  }
-
-  #addChange(main: number, sub: number, mark: '' | 't', value: Uint8Array): Promise<void> {
-    this.#lastMain = Math.max(this.#lastMain, main);
-    return this.#sorter.add(revisionKey(main, sub, mark), value);
+  #addChange(change: StoredChange): void {
+    assert(change.kind !== 'deleteRange', 'a snapshot has a record for each deleted key');
+    const isPut = change.kind === 'put';
+    const keyBytes = isPut ? REVISION_BYTES : REVISION_BYTES + 1;
+    const entry = KeyValue.encodePooled(
+      isPut ? change.keyValue : { key: change.key },
+      keyBytes,
+      (bytes) => this.#writer.reserve(keyBytes, bytes - keyBytes),
+    );
+    writeRevision(entry, change.main, change.sub);
+    if (!isPut) entry[REVISION_BYTES] = DELETION_MARK;
+    this.#lastMain = change.main;
   }
 }
 
@@ -115,7 +119,7 @@ function alarmPair({ kind, memberId }: StoreAlarm): Pair {
 }
 
 /** Everything but the token secret. */
-function authBuckets(records: readonly EngineEntry[]): Record<string, BucketSource> {
+function authBuckets(records: readonly EngineEntry[]): Buckets {
   const auth = decodeAuth(LOCATION, records);
   const revision = Buffer.alloc(8);
   revision.writeBigUInt64BE(BigInt(auth.revision));
@@ -129,25 +133,27 @@ function authBuckets(records: readonly EngineEntry[]): Record<string, BucketSour
     return [name, Role.encode(role)];
   });
   return {
-    auth: bucketOf([
+    auth: [
       ['authEnabled', Uint8Array.of(auth.isEnabled ? 1 : 0)],
       ['authRevision', revision],
-    ]),
-    authUsers: bucketOf(users),
-    authRoles: bucketOf(roles),
+    ],
+    authUsers: users,
+    authRoles: roles,
   };
 }
 
-function bucketOf(pairs: readonly Pair[]): BucketSource {
-  const entries = pairs
-    .map(([key, value]) => ({ key: Buffer.from(key), value: Buffer.from(value) }))
-    .sort((a, b) => a.key.compare(b.key));
-  return () => [entries];
+function revisionKey(main: number): Uint8Array {
+  const key = new Uint8Array(REVISION_BYTES);
+  writeRevision(key, main, 0);
+  return key;
 }
 
-function revisionKey(main: number, sub: number, mark: '' | 't'): Buffer {
-  const key = Buffer.from(`........_........${mark}`, 'latin1');
-  key.writeBigUInt64BE(BigInt(main), 0);
-  key.writeBigUInt64BE(BigInt(sub), 9);
-  return key;
+const revisionView = new DataView(new ArrayBuffer(REVISION_BYTES));
+const revisionBytes = new Uint8Array(revisionView.buffer).fill(SEPARATOR);
+
+/** A view on each target would cost more than the copy. */
+function writeRevision(target: Uint8Array, main: number, sub: number): void {
+  writeU64(revisionView, 0, main);
+  writeU64(revisionView, 9, sub);
+  target.set(revisionBytes);
 }

@@ -1,21 +1,23 @@
 /** The writer of etcd's file, judged by keelson's reader. cluster-test/differential/etcd has etcd's verdict. */
+import { deepStrictEqual } from 'node:assert';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import { RealDisk } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { SeededRandom } from '../../../base/ports/random';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { complementOf } from '../../../store/alarm';
-import { planRestore } from '../../../store/backup/restore';
-import { MemoryEngine } from '../../../store/engine';
+import type { AuthChange } from '../../../store/auth';
+import type { CommandBody } from '../../../store/command';
+import { planRestore, restoreState } from '../../../store/backup/restore';
+import { MemoryEngineSet } from '../../../store/engine';
 import type { SnapshotPiece } from '../../../store/etcd/served-member';
 import { SnapshotReadings } from '../../../store/replica/snapshots/snapshot-readings';
-import { StateRestore, type StateStore } from '../../../store/state';
-import { Commands, expectSame } from '../../../store/state/sweep/test-support';
+import { StateStore } from '../../../store/state';
 import {
   ALL,
   at,
@@ -33,11 +35,11 @@ import { inspectSnapshot } from '../../admin/snapshot';
 import { prepareTarget } from '../../admin/snapshot-target';
 import { Bbolt } from './bbolt';
 import { BRANCH } from './bbolt-format';
-import { encodeBbolt } from './bbolt-writer';
+import { BboltWriter } from './bbolt-writer';
 import { withKeelsonSnapshot } from './convert';
 import { Downloads } from './downloads';
 import { readEtcdState } from './etcd-state';
-import type { ScratchDisk } from './scratch-file';
+import type { ScratchDisk } from './spool';
 
 t.setTimeout(280_000);
 
@@ -90,20 +92,18 @@ function restore(source: string, skipHashCheck = false): Promise<StateStore> {
   const settings = { skipHashCheck, keepsHistory: true, tokenSeed: '' };
   const options = { ...settings, scratch: `${source}.scratch`, onProgress: undefined };
   return withKeelsonSnapshot(source, options, async ({ snapshot }) => {
-    const { header, revision, pieces } = await planRestore(snapshot, { bumpRevision: 0 });
-    const engine = new MemoryEngine();
+    const plan = await planRestore(snapshot, { bumpRevision: 0 });
+    const engines = new MemoryEngineSet();
     const members = [{ memberId: CLUSTER, name: 'a', address: 'a:1' }];
-    const target = new StateRestore({ engine, header, memberCount: 1, revision });
-    for await (const piece of pieces()) await target.write(piece);
-    await target.finish({ clusterId: CLUSTER, members });
-    return (await Bench.open(engine)).store;
+    const identify = () => ({ clusterId: CLUSTER, members });
+    await restoreState({ engines }, plan, { memberCount: 1, identify });
+    return StateStore.open({ engine: await engines.open(), clusterId: CLUSTER });
   });
 }
 
 /** All that clients can learn of a state. */
 async function contentOf(store: StateStore): Promise<unknown[]> {
   const hash = await store.events.historyHash(at(0));
-  await store.sweeper.finish();
   const { isEnabled, revision: authRevision, users, roles } = store.auth();
   const leases = [...store.leases()].map((each) =>
     [each.leaseId, each.ttlSeconds, each.remainingSeconds].join(),
@@ -122,28 +122,70 @@ async function contentOf(store: StateStore): Promise<unknown[]> {
   return content;
 }
 
-t.test('a backup during sweeps and compactions restores the same state', async (t) => {
-  for (let seed = 0; seed < (isLongRun ? 60 : 6); seed++) {
-    await t.test(`seed ${seed}`, async (t) => {
-      const random = new SeededRandom(`backup ${seed}`);
-      const commands = new Commands(random);
-      const bench = await Bench.open(undefined, {
-        tuning: tuningWith({ batchLimits: { keysMax: 3, bytesMax: 400 } }),
+function expectSame(what: string, found: unknown, wanted: unknown): void {
+  const plain = (_name: string, value: unknown): unknown => {
+    if (value instanceof Uint8Array) return [...value];
+    return (value as { type?: unknown } | null)?.type === 'Buffer'
+      ? (value as { data: unknown }).data
+      : value;
+  };
+  const [a, b] = [found, wanted].map((each) => JSON.parse(JSON.stringify(each, plain)) as unknown);
+  deepStrictEqual(a, b, `${what} differs`);
+}
+
+/** Turns authentication on, with two users. */
+function authCommands(): CommandBody[] {
+  const range = { start: Uint8Array.of(1), end: Uint8Array.of(9) };
+  const changes = ['root', 'user'].flatMap((name): AuthChange[] => [
+    { kind: 'userAdd', user: name, passwordHash: '' },
+    { kind: 'roleAdd', role: name },
+    { kind: 'userGrantRole', user: name, role: name },
+  ]);
+  changes.push({ kind: 'roleGrantPermission', role: 'user', permission: { kind: 'read', range } });
+  changes.push({ kind: 'enable', tokenSecret: 'ab'.repeat(32) });
+  return changes.map((change) => ({ kind: 'auth', change }));
+}
+
+/** A command on 40 keys and one lease. Many delete enough keys for a range delete. */
+function randomCommand(random: SeededRandom, revision: number): CommandBody {
+  const first = 10 + random.below(40);
+  const choice = random.below(20);
+  if (choice < 3) return remove(String(first), String(first + random.below(20)));
+  if (choice < 6) return { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 };
+  if (choice < 7) return { kind: 'leaseRevoke', leaseId: LEASE };
+  if (choice < 9) return { kind: 'compact', revision: at(Math.max(1, revision - random.below(8))) };
+  const leaseId = random.pick([NO_ID, NO_ID, LEASE]);
+  const success = Array.from({ length: 1 + random.below(9) }, (_, i) =>
+    put(String(first + i), 'v'.repeat(random.below(30)), leaseId),
+  );
+  if (choice < 13) success.push(remove('10', String(first)));
+  return { kind: 'txn', txn: { compare: [], success, failure: [] } };
+}
+
+t.test(
+  'a backup after large deletes, and during compactions, restores the same state',
+  async (t) => {
+    for (let seed = 0; seed < (isLongRun ? 60 : 6); seed++) {
+      await t.test(`seed ${seed}`, async (t) => {
+        const random = new SeededRandom(`backup ${seed}`);
+        const bench = await Bench.open(undefined, {
+          tuning: tuningWith({ batchLimits: { keysMax: 3, bytesMax: 400 } }),
+        });
+        const { store } = bench;
+        const { save } = memberOf(t, store);
+        await bench.apply(...authCommands());
+        for (let step = 0; step <= 90; step++) {
+          await bench.apply(randomCommand(random, store.revision()));
+          if (random.below(3) === 0) await store.compactSlice(3);
+          if (step % 30 !== 0) continue;
+          const { path, bytes } = await save();
+          expectSame('the state', await contentOf(await restore(path)), await contentOf(store));
+          t.notOk(bytes.includes(store.auth().tokenSecret));
+        }
       });
-      const { store } = bench;
-      const { save } = memberOf(t, store);
-      await bench.apply(...commands.setUp());
-      for (let step = 0; step <= 90; step++) {
-        commands.revision = (await bench.apply(commands.next(store.auth().revision))).revision;
-        if (random.below(3) === 0) await store.compactSlice(3);
-        if (step % 30 !== 0) continue;
-        const { path, bytes } = await save();
-        expectSame('the state', await contentOf(await restore(path)), await contentOf(store));
-        t.notOk(bytes.includes(store.auth().tokenSecret));
-      }
-    });
-  }
-});
+    }
+  },
+);
 
 t.test('a full store that has dropped all history', async (t) => {
   const memberId = CONF.voters[0]!;
@@ -175,21 +217,32 @@ t.test('a full store that has dropped all history', async (t) => {
   t.same(revisions, [3, 6], 'etcdutl bumps from the last record');
 });
 
-t.test('a restored member has the cluster ID that 0.8.0 gives it', async (t) => {
-  const bench = await Bench.open();
-  await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 900 });
-  await bench.apply(put('a', '1'), put('b', '2'), put('a', ''), put('c', 'c'.repeat(9000), LEASE));
-  await bench.apply(remove('b'), { kind: 'compact', revision: at(3) });
-  const { directory, save } = memberOf(t, bench.store);
-  const { path } = await save();
-  for (const [bumpRevision, clusterId] of [
-    [0, '5c194905b78ae3b7'],
-    [5, '27249140570bd9cf'],
-  ] as const) {
-    const dataDir = join(directory, clusterId);
-    t.equal((await restoreMember(path, { dataDir, bumpRevision })).identity.clusterId, clusterId);
-  }
-});
+t.test(
+  'a restored member has a cluster ID that depends on the file and the revision',
+  async (t) => {
+    const bench = await Bench.open();
+    await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 900 });
+    await bench.apply(
+      put('a', '1'),
+      put('b', '2'),
+      put('a', ''),
+      put('c', 'c'.repeat(9000), LEASE),
+    );
+    await bench.apply(remove('b'), { kind: 'compact', revision: at(3) });
+    const { directory, save } = memberOf(t, bench.store);
+    const { path } = await save();
+    let count = 0;
+    const idOf = async (bumpRevision: number): Promise<string> => {
+      const dataDir = join(directory, String(count++));
+      return (await restoreMember(path, { dataDir, bumpRevision })).identity.clusterId;
+    };
+    const ids = [await idOf(0), await idOf(5)];
+    t.same([await idOf(0), await idOf(5)], ids);
+    await bench.apply({ kind: 'leaseGrant', leaseId: CLUSTER, ttlSeconds: 900 });
+    await save();
+    t.equal(new Set([...ids, await idOf(0), await idOf(5)]).size, 4);
+  },
+);
 
 t.test('a backup may be replaced, and a damaged one is rejected', async (t) => {
   const { path, bytes } = await memberOf(t, (await seeded()).store).save();
@@ -211,13 +264,27 @@ t.test('a backup may be replaced, and a damaged one is rejected', async (t) => {
   }
 });
 
+t.test('reused buffers leave nothing in the gaps of later pages', async (t) => {
+  const writer = new BboltWriter();
+  for (const name of ['a', 'b']) {
+    writer.add(Buffer.from('key'), Buffer.alloc(4000, 0xff));
+    writer.endBucket(name);
+    writer.take();
+  }
+  writer.endBucket('empty');
+  t.notOk(writer.take().includes(0xff));
+});
+
 t.test('trees of any height have their entries, and no branch with one child', async (t) => {
   const value = Buffer.alloc(4000);
   for (const length of [0, 1, 2, 118, 119, 120, 121, 237, 238, 118 * 119 + 2]) {
     const keys = Array.from({ length }, (_, i) => String(100_000 + i));
-    const bucket = () => [keys.map((key) => ({ key: Buffer.from(key), value }))];
-    const file = await encodeBbolt({ bucket }, new Uint8Array(0));
-    const bytes = await buffer(file.pieces);
+    const writer = new BboltWriter();
+    for (const key of keys) writer.add(Buffer.from(key), value);
+    writer.endBucket('bucket');
+    const file = writer.finish(new Uint8Array(0));
+    const bytes = Buffer.concat([file.head, writer.take()]);
+    t.equal(databaseOf(bytes).lastKey('bucket')?.toString(), keys.at(-1));
     const found = [...databaseOf(bytes).entries('bucket')].map(({ key }) => key.toString());
     t.ok(bytes.length === file.bytes && found.join() === keys.join(), `${length} leaves`);
     for (let page = 0; page < bytes.length; page += 4096) {
@@ -226,7 +293,7 @@ t.test('trees of any height have their entries, and no branch with one child', a
   }
 });
 
-t.test('a store that is sorted on disk', async (t) => {
+t.test('a store that is spooled to disk', async (t) => {
   const bench = await Bench.open();
   const random = new SeededRandom('large');
   const values = Array.from({ length: 480 }, (_, i) =>
@@ -258,8 +325,8 @@ t.test('a store that is sorted on disk', async (t) => {
     t.equal(seen.openFiles, 0);
     for (const each of stalling) await t.rejects(each.next(), /idle/);
     const abort = new AbortController();
-    seen.onSpill = () => abort.abort(new Error('left during the sort'));
-    await t.rejects(download(abort.signal).next(), /left during the sort/);
+    seen.onSpill = () => abort.abort(new Error('left during the export'));
+    await t.rejects(download(abort.signal).next(), /left during the export/);
     t.same([seen.openFiles, clock.pending], [0, 0]);
   });
 

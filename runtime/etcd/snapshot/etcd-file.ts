@@ -2,65 +2,82 @@
 import { createHash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { RealDisk } from '../../../base/node';
-import { writeBackup } from '../../../store/backup/snapshot-file';
+import { inCurrentFormat } from '../../../store/backup/current-format';
+import { partialPath, writeBackup } from '../../../store/backup/snapshot-file';
 import type { BeforeReplace, SnapshotFileHead } from '../../../store/backup/snapshot-file';
 import { SnapshotCheck } from '../../../store/state';
-import { encodeBbolt, type SizedStream } from './bbolt-writer';
-import { EntrySorter } from './entry-sorter';
+import { BboltWriter } from './bbolt-writer';
 import { EtcdBuckets } from './etcd-buckets';
 import { HASH_BYTES } from './etcd-file-check';
 import { encodeOrigin } from './origin';
+import { Spool } from './spool';
+
+/** The content of a file whose size is known in advance. */
+export interface SizedStream {
+  readonly bytes: number;
+  readonly pieces: AsyncIterable<Uint8Array>;
+}
+
+const WRITE_BYTES = 1024 * 1024;
 
 /**
- * Reads and verifies all of `state` first, because keelson orders versions by key and etcd by
- * revision. `sorter` must be empty, and stay open while the result is read.
+ * Reads and verifies all of `state` first, because the file begins with its size. The state must
+ * have today's format. `spool` must be empty, and stay open while the result is read.
  */
 export async function encodeEtcdFile(
   { madeMs, header }: SnapshotFileHead,
   state: AsyncIterable<Uint8Array>,
-  sorter: EntrySorter,
+  spool: Spool,
 ): Promise<SizedStream> {
   const check = new SnapshotCheck(header);
+  const { keys } = check;
   const { clusterId, applied } = check.header;
   const { revision, compactRevision } = applied;
-  const buckets = new EtcdBuckets(sorter, compactRevision);
+  const writer = new BboltWriter();
+  const buckets = new EtcdBuckets(writer, compactRevision);
   for await (const piece of state) {
-    for (const record of check.take(piece)) await buckets.add(record);
+    for (const record of check.take(piece)) buckets.add(record);
+    if (writer.pendingBytes >= WRITE_BYTES) await spool.append(writer.take());
   }
   check.finish();
-  const note = encodeOrigin({
-    clusterId,
-    madeMs,
-    revision,
-    compactRevision,
-    keys: check.keys,
-    logs: buckets.logs(),
-  });
-  const { bytes, pieces } = await encodeBbolt(await buckets.finish(), note);
-  return { bytes: bytes + HASH_BYTES, pieces: withChecksum(pieces) };
+  buckets.finish();
+  const origin = { clusterId, madeMs, revision, compactRevision, keys, logs: buckets.logs() };
+  const { bytes, head } = writer.finish(encodeOrigin(origin));
+  await spool.append(writer.take());
+  return { bytes: bytes + HASH_BYTES, pieces: withChecksum(head, await spool.finish()) };
 }
 
-/** Writes the file atomically, and resolves with its size once it is durable. */
-export async function writeEtcdFile(
+/** Writes a snapshot of any release atomically, and resolves with the size once it is durable. */
+export function writeEtcdFile(
   path: string,
-  head: SnapshotFileHead,
+  { madeMs, header }: SnapshotFileHead,
   state: AsyncIterable<Uint8Array>,
   beforeReplace?: BeforeReplace,
 ): Promise<number> {
-  const disk = new RealDisk(dirname(resolve(path)));
-  const sorter = new EntrySorter(disk);
-  try {
-    const { pieces } = await encodeEtcdFile(head, state, sorter);
-    return await writeBackup(path, pieces, beforeReplace);
-  } finally {
-    await sorter.close();
-    await disk.close();
-  }
+  return inCurrentFormat({ header, pieces: () => state }, partialPath(path), async (current) => {
+    const disk = new RealDisk(dirname(resolve(path)));
+    const spool = new Spool(disk);
+    try {
+      const file = await encodeEtcdFile(
+        { madeMs, header: current.header },
+        current.pieces(),
+        spool,
+      );
+      return await writeBackup(path, file.pieces, beforeReplace);
+    } finally {
+      await spool.close();
+      await disk.close();
+    }
+  });
 }
 
-async function* withChecksum(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const hash = createHash('sha256');
-  for await (const piece of pieces) {
+async function* withChecksum(
+  head: Uint8Array,
+  rest: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256').update(head);
+  yield head;
+  for await (const piece of rest) {
     hash.update(piece);
     yield piece;
   }

@@ -11,7 +11,6 @@
  * Numbers are big-endian. Corruption throws a `RangeError`.
  */
 import { createHash } from 'node:crypto';
-import { assert } from '../../../base/assert';
 import { hexIdToBytes } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../../../store/auth';
 import { ALARM_TYPES, KeyValue, PERMISSION_TYPES } from '../../../store/etcd/proto';
@@ -19,7 +18,7 @@ import { fromMessage } from '../../../store/etcd/services/auth-calls';
 import type { Revision } from '../../../store/kv';
 import { STORE_LIMITS } from '../../../store/limits';
 import type { ForeignChange, ForeignState } from '../../../store/state';
-import type { Bbolt, StoredEntry } from './bbolt';
+import type { Bbolt } from './bbolt';
 import { Alarm, Lease, Role, User } from './generated/records';
 
 /** What a database holds. */
@@ -32,6 +31,8 @@ export interface EtcdState extends ForeignState {
 
 const BUCKETS = ['key', 'meta', 'lease', 'auth', 'authUsers', 'authRoles', 'alarm'];
 const REVISION_BYTES = 17;
+const SEPARATOR = 0x5f;
+const DELETION_MARK = 0x74;
 
 /**
  * Reads all but the changes at once. `isStrict` also rejects what etcd tolerates but never writes,
@@ -45,10 +46,13 @@ export function readEtcdState(database: Bbolt, isStrict: boolean, tokenSeed: str
   // etcd finishes a scheduled compaction when it starts.
   const compactions = [meta.get('scheduledCompactRev'), meta.get('finishedCompactRev')];
   const compactRevision = Math.max(0, ...compactions.map((at) => (at ? mainOf(at) : 0)));
+  const last = database.lastKey('key');
   return {
+    // If the last changes were deletions and are compacted, they have no records.
+    revision: Math.max(1, compactRevision, last ? mainOf(last) : 0) as Revision,
     compactRevision: compactRevision as Revision,
     changes: readChanges(database, compactRevision, isStrict),
-    readValue: (target, offset) => database.readAgain(target, offset),
+    refuse: (what) => new RangeError(what),
     ...readLeases(database),
     auth: readAuth(database, isStrict, tokenSeed),
     alarms: [...database.entries('alarm')].map(({ key }) => {
@@ -65,8 +69,7 @@ function* readChanges(
   isStrict: boolean,
 ): Generator<ForeignChange> {
   let last = { main: Math.max(1, compactRevision), sub: 0 };
-  for (const entry of database.entries('key')) {
-    const { key: revision, value } = entry;
+  for (const { key: revision, value } of database.entries('key')) {
     const main = mainOf(revision);
     const sub = counterAt(revision, 9);
     // etcdutl's --bump-revision and keelson leave an empty record at the compact revision.
@@ -85,15 +88,8 @@ function* readChanges(
     if (key.length === 0 || (isDelete ? version !== 0 : !isPut)) {
       throw new RangeError(`the record of revision ${main} is invalid`);
     }
-    yield { main, key, pair: isDelete ? undefined : pair, offset: offsetOf(pair.value, entry) };
+    yield { main, sub, key, pair: isDelete ? undefined : pair };
   }
-}
-
-/** Where `field`, which was decoded from the value of `entry`, is in the file. */
-function offsetOf(field: Uint8Array, { offset, value }: StoredEntry): number {
-  if (field.length === 0) return offset;
-  assert(field.buffer === value.buffer, 'a decoded field is a view on its message');
-  return offset + field.byteOffset - value.byteOffset;
 }
 
 function readLeases(database: Bbolt): Pick<EtcdState, 'leases' | 'notedSeconds'> {
@@ -157,13 +153,18 @@ function readSettings(database: Bbolt, bucket: string): ReadonlyMap<string, Buff
 }
 
 function mainOf(revision: Buffer): Revision {
-  const isValid = /^.{8}_.{8}t?$/s.test(revision.toString('latin1'));
+  const isMarked = revision[REVISION_BYTES] === DELETION_MARK;
+  const isValid =
+    revision[8] === SEPARATOR && revision.length === REVISION_BYTES + Number(isMarked);
   if (!isValid) throw new RangeError(`${revision.toString('hex', 0, 32)} is not a revision`);
   return counterAt(revision, 0) as Revision;
 }
 
 function counterAt(bytes: Buffer, offset: number): number {
-  const value = bytes.length < offset + 8 ? NaN : Number(bytes.readBigUInt64BE(offset));
+  const value =
+    bytes.length < offset + 8
+      ? NaN
+      : bytes.readUInt32BE(offset) * 2 ** 32 + bytes.readUInt32BE(offset + 4);
   if (!Number.isSafeInteger(value)) throw new RangeError('a revision is out of range');
   return value;
 }

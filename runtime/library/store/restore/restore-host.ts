@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { CommandError } from '../../../../base/failure';
 import { raftError } from '../../../../raft';
 import { storeError } from '../../../../store';
-import { digesting, type RestorePlan } from '../../../../store/backup/restore';
+import type { RestorePlan } from '../../../../store/backup/restore';
 import { restoreInto, writeMember, type NewMember } from '../../../admin/restore';
 import { memberIdOf } from '../../../data-dir/data-directory';
 import { blocksNewMember } from '../../../data-dir/member-file';
@@ -48,10 +48,10 @@ async function restoreMember(task: RestoreTask, signal: AbortSignal): Promise<Re
   const { clusterId, first, keys, warnings } = await restoreInto(
     directory,
     { ...settings, onProgress, requireRoom },
-    async ({ root }, planned) => {
-      requireCurrentTime(task, planned);
-      const { plan, digest } = digesting(planned);
-      const identify: NewMember['identify'] = () => identityOf(task, [plan.revision, digest()]);
+    async ({ root }, plan) => {
+      requireCurrentTime(task, plan);
+      const identify: NewMember['identify'] = () =>
+        identityOf(task, [plan.revision, plan.digest()]);
       const memberCount = Object.keys(members).length;
       const member = { name: id, directory: root, memberCount, identify };
       // Deferred, so that two copies of this directory cannot pass for one member (R66).
