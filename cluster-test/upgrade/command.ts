@@ -14,17 +14,10 @@ export async function outputOf(command: string, ...args: readonly string[]): Pro
   throw new Error(`keelson ${args.join(' ')} exited with ${exitCode}: ${stdout}${stderr}`);
 }
 
-/**
- * Starts the current version, or `command`, on the data of a stopped replica, beside the others'
- * supervisor.
- */
-export async function startUpgraded(
-  dataDir: string,
-  name: string,
-  { command = KEELSON, holdFormat = false } = {},
-): Promise<SupervisedChild> {
-  const options = { ...LOCAL_DEFAULTS, dataDir, holdFormat };
-  const context = { options, paths: dataPaths(dataDir), nodeArgs: [command] };
+/** Starts the current version on the data of a stopped replica, beside the others' supervisor. */
+export async function startUpgraded(dataDir: string, name: string): Promise<SupervisedChild> {
+  const options = { ...LOCAL_DEFAULTS, dataDir };
+  const context = { options, paths: dataPaths(dataDir), nodeArgs: [KEELSON] };
   const spec = replicaSpec(context, name, () => true);
   const child = new SupervisedChild(spec, [], {
     clock: new RealClock(),

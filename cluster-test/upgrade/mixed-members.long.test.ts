@@ -3,16 +3,21 @@
  * and forwarded calls, and keep the same state, whatever format the older ones have or hold.
  * Method: `keelson etcd` with authentication, and with plaintext peers, which need a proof.
  */
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { builtPath } from '../../base/node/package-info';
 import { connectStore } from '../../runtime/store-entry';
 import { waitFor } from '../fault-injection/harness/processes';
 import { planEtcdCluster, type EtcdMember } from '../launch/etcd-process';
+import { eventually } from '../launch/process-cluster';
 import { Workspace, type ProgramOptions } from '../launch/workspace';
 import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
 
 const CURRENT = builtPath('bin/keelson.ts');
 const ROOT = { name: 'root', password: 'root' };
+const JOIN = ['--initial-cluster-state=existing', '--join-user=root:root'];
 const KEY = { key: 'aw==' };
 
 interface Reply {
@@ -49,12 +54,29 @@ async function expectSameState(t: Test, members: readonly EtcdMember[]): Promise
   for (let i = 0; i < 300; i++) await post(members[0]!, 'kv/put', KEY, token);
   const hashes = new Set<number>();
   for (const member of members) {
-    await asRoot(member, 'kv/range', KEY);
-    hashes.add((await asRoot(member, 'maintenance/hashkv', {})).hash);
+    hashes.add(await hashOf(member));
     await using store = connect(member);
     t.match(await store.status(), { alarms: { length: 0 }, rebuiltMs: 0 }, member.name);
   }
   t.equal(hashes.size, 1);
+}
+
+async function hashOf(member: EtcdMember): Promise<number> {
+  await asRoot(member, 'kv/range', KEY);
+  return (await asRoot(member, 'maintenance/hashkv', {})).hash;
+}
+
+/** Writes so much that the log is released, and that a snapshot would consist of files. */
+async function fillBeyondLog(member: EtcdMember): Promise<void> {
+  await using store = connect(member);
+  for (let i = 0; i < 60; i++) await store.put(`large/${i}`, randomBytes(1_000_000));
+}
+
+function untilAllVote(member: EtcdMember): Promise<void> {
+  return waitFor('all members vote', async () => {
+    const list = await asRoot(member, 'cluster/member/list', {});
+    if (list.members.some(({ isLearner }) => isLearner)) throw new Error('One is a learner');
+  });
 }
 
 async function enable(member: EtcdMember): Promise<void> {
@@ -80,6 +102,7 @@ async function plan(t: Test, count: number) {
         `--name=${name}`,
         `--data-dir=${name}`,
         '--auth-token-ttl=900',
+        '--retained-log-bytes=0',
         `--initial-cluster=${cluster.map((each) => `${each.name}=${each.peerUrl}`).join()}`,
         ...['listen', 'advertise'].map((verb) => `--${verb}-client-urls=http://127.0.0.1:${port}`),
         ...['listen', 'initial-advertise'].map((verb) => `--${verb}-peer-urls=${peerUrl}`),
@@ -93,7 +116,7 @@ async function plan(t: Test, count: number) {
     await program.ready(() => post(member, 'auth/status', {}));
     return program;
   };
-  return { members, run, start };
+  return { members, run, start, workspace };
 }
 
 t.setTimeout(900_000);
@@ -141,9 +164,9 @@ t.test(
     };
     await running[0]!.kill('SIGTERM');
     const limits = ['--max-request-bytes=8000000', '--max-txn-ops=2000'];
-    const upgraded = await start(CURRENT, first, { flags: [...held.flags, ...limits] });
+    const upgraded = await start(CURRENT, first, { flags: limits });
     await expectSameState(t, members);
-    t.strictSame([await formatOf(first), await formatOf(second)], [3, 1]);
+    t.strictSame([await formatOf(first), await formatOf(second)], [5, 1]);
 
     // This member misses the writes, and applies them to a state of format 1 when it returns.
     await running[2]!.kill('SIGKILL');
@@ -160,31 +183,54 @@ t.test(
     await start(released, third, held);
     await expectSameState(t, members);
 
+    await store.delete({ prefix: 'many/' });
+    await store.txn({ success: puts });
+    await store.put('many/last', '');
+    await store.delete({ prefix: 'many/' });
     await upgraded.kill('SIGKILL');
-    await start(released, first, held);
+    await start(CURRENT, first);
     await expectSameState(t, members);
   },
 );
 
-t.test('members of each release join under a leader of the other', { skip }, async (t) => {
+t.test('a member joins the last release, and is rebuilt from it', { skip }, async (t) => {
   const released = releasedCommand(LAST_RELEASE);
-  for (const [ofLeader, ofJoiner] of [
-    [released, CURRENT],
-    [CURRENT, released],
-  ] as const) {
-    const { members, run } = await plan(t, 2);
-    const [first, second] = members as Three;
-    await run(ofLeader, first, [first]).ready(() => post(first, 'kv/put', KEY));
-    await enable(first);
-    await asRoot(first, 'cluster/member/add', { peerURLs: [second.peerUrl] });
-    const flags = ['--initial-cluster-state=existing', '--join-user=root:root'];
-    await run(ofJoiner, second, members, { flags }).ready(() => asRoot(second, 'kv/put', KEY));
-    await waitFor('it votes', async () => {
-      const list = await asRoot(first, 'cluster/member/list', {});
-      if (list.members.some(({ isLearner }) => isLearner)) throw new Error('It is a learner');
-    });
-    await expectSameState(t, members);
-  }
+  const { members, run, workspace } = await plan(t, 2);
+  const [first, second] = members as Three;
+  await run(released, first, [first]).ready(() => post(first, 'kv/put', KEY));
+  await enable(first);
+  await fillBeyondLog(first);
+  await asRoot(first, 'cluster/member/add', { peerURLs: [second.peerUrl] });
+  const joined = run(CURRENT, second, members, { flags: JOIN });
+  await joined.ready(() => asRoot(second, 'kv/put', KEY));
+  await untilAllVote(first);
+  await expectSameState(t, members);
+
+  await joined.kill('SIGTERM');
+  writeFileSync(join(workspace.directory, second.name, 'keelson/state/CURRENT-STATE'), 'rot');
+  await run(CURRENT, second).ready(() => asRoot(second, 'kv/put', KEY));
+  await using store = connect(second);
+  t.ok((await store.status()).rebuiltMs > 0);
+  t.equal(await hashOf(second), await hashOf(first));
+});
+
+t.test('a leader asks once to upgrade a member that needs a snapshot', { skip }, async (t) => {
+  const { members, run } = await plan(t, 2);
+  const [first, second] = members as Three;
+  const leader = run(CURRENT, first, [first]);
+  await leader.ready(() => post(first, 'kv/put', KEY));
+  await enable(first);
+  await fillBeyondLog(first);
+  await asRoot(first, 'cluster/member/add', { peerURLs: [second.peerUrl] });
+  const old = run(releasedCommand(LAST_RELEASE), second, members, { flags: JOIN });
+  const warning = /needs a snapshot that its release cannot read: upgrade it/g;
+  await eventually('the leader warns', () => leader.log.match(warning) !== null);
+  await old.kill('SIGTERM');
+  t.notMatch(leader.log, /send(ing)? a snapshot/);
+  await run(CURRENT, second, members, { flags: JOIN }).ready(() => asRoot(second, 'kv/put', KEY));
+  await untilAllVote(first);
+  await expectSameState(t, members);
+  t.equal(leader.log.match(warning)?.length, 1);
 });
 
 t.test('a member that has missed a new secret forms a quorum in every mix', { skip }, async (t) => {

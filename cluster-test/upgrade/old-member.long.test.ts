@@ -2,23 +2,27 @@
  * Goal: the current `openStore` and client work with the store of the last release.
  * Method: both run in this process.
  */
+import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
 import { freeMembers, memberOptions } from '../../runtime/library/store/test-support';
 import { connectStore, openStore } from '../../runtime/store-entry';
+import type * as Library from '../../runtime/store-entry';
+import { KEELSON } from '../launch/process-cluster';
+import { outputOf } from './command';
 import { LAST_RELEASE, releaseFolder, whyUnavailable } from './release';
 
 const skip = whyUnavailable(LAST_RELEASE);
 
-function releasedOpenStore(): typeof openStore {
+function releasedLibrary(): typeof Library {
   const load = createRequire(join(releaseFolder(LAST_RELEASE), 'package.json'));
-  return (load('keelson/store') as { openStore: typeof openStore }).openStore;
+  return load('keelson/store') as typeof Library;
 }
 
 t.test('ranges and typed values work on a member of the last release', { skip }, async (t) => {
   const members = await freeMembers('a');
-  await using member = await releasedOpenStore()(memberOptions(t.testdir(), 'a', members));
+  await using member = await releasedLibrary().openStore(memberOptions(t.testdir(), 'a', members));
   await member.ready();
   await using store = connectStore({
     endpoints: Object.values(members),
@@ -46,7 +50,7 @@ t.test('a sole store of the last release grows', { skip }, async (t) => {
   const members = await freeMembers('local', 'b', 'c');
   const local = memberOptions(root, 'local', members);
   const joining = (id: string) => ({ ...memberOptions(root, id, members), join: true });
-  const sole = await releasedOpenStore()({ directory: local.directory });
+  const sole = await releasedLibrary().openStore({ directory: local.directory });
   const { leaseId } = await sole.grantLease(9_000);
   const { revision } = await sole.put('key', 'old');
   await sole.put('key', 'new', { leaseId });
@@ -63,13 +67,31 @@ t.test('a sole store of the last release grows', { skip }, async (t) => {
   t.equal((await c.keepAliveLease(leaseId)).ttlSeconds, 9_000);
 });
 
-t.test('the two releases open one directory in turn', { skip }, async (t) => {
-  const released = releasedOpenStore();
-  const directory = t.testdir();
-  const opens = [openStore, released, openStore, released, openStore];
-  for (const [count, open] of opens.entries()) {
-    await using store = await open({ directory });
+t.test('only a program of this release converts a directory (S60)', { skip }, async (t) => {
+  const released = releasedLibrary().openStore;
+  const root = t.testdir();
+  const directory = join(root, 'store');
+  const write = async (open: typeof openStore, count: number): Promise<void> => {
+    await using store = await open({ directory, shared: true });
     t.equal((await store.list({ prefix: 'key' })).keyValues.length, count);
     await store.put(`key${count}`, 'value');
-  }
+  };
+  await write(released, 0);
+  await t.rejects(openStore({ directory, holdFormat: true }), /"holdFormat" cannot be honoured/);
+  const inDirectory = `--data-dir=${directory}`;
+  t.match(await outputOf(KEELSON, 'get', 'key0', inDirectory), 'value');
+  await t.rejects(outputOf(KEELSON, 'put', 'a', 'b', inDirectory), /a command does not convert/);
+  await outputOf(KEELSON, 'verify', directory);
+  await outputOf(KEELSON, 'snapshot', 'restore', directory, `--data-dir=${join(root, 'copy')}`);
+  await write(released, 1);
+
+  await write(openStore, 2);
+  await t.rejects(released({ directory }), /unsupported layout version 5/);
+  await write(openStore, 3);
+
+  const backup = join(root, 'way-back.db');
+  await outputOf(KEELSON, 'snapshot', 'save', '--format=etcd', backup, inDirectory);
+  rmSync(directory, { recursive: true });
+  await releasedLibrary().restoreStore(backup, { directory });
+  await write(released, 4);
 });

@@ -1,19 +1,19 @@
 /**
  * Goal: members that different releases restore from one backup of etcd form one cluster.
  * Method: the last release and the current code each restore it, with and without its history.
- * They must print the same cluster ID, and write the same records.
+ * They must print the same cluster ID, and have the same state.
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
-import { EMPTY_BYTES, equalBytes } from '../../base/encoding/bytes';
 import { withStoppedMember } from '../../runtime/admin/offline-member';
-import { chunksOf, type EngineEntry } from '../../store/engine';
-import { META_KEYS } from '../../store/mvcc';
+import { openCurrentLayout } from '../../store/legacy';
+import { StateStore } from '../../store/state';
 import { startEtcd } from '../launch/etcd-process';
 import { KEELSON } from '../launch/process-cluster';
 import { missingPrograms } from '../launch/programs';
 import { outputOf } from './command';
+import { describeState } from './conversion/states';
 import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
 
 t.setTimeout(600_000);
@@ -45,15 +45,11 @@ async function saveBackup(file: string): Promise<void> {
   }
 }
 
-/** The records of a member's engine, but for its layout, in which members may differ (S60). */
-function recordsOf(directory: string): Promise<readonly string[]> {
-  return withStoppedMember(directory, 'read', async ({ engines }) => {
-    const all = (await engines.open()).iterate({ start: EMPTY_BYTES });
-    const records: EngineEntry[] = [];
-    for await (const chunk of chunksOf(all)) records.push(...chunk);
-    return records
-      .filter(({ key }) => !equalBytes(key, META_KEYS.schema))
-      .map(({ key, value }) => Buffer.concat([key, value]).toString('hex'));
+/** What members compare and serve. A state of the last release is converted first. */
+function stateOf(directory: string): Promise<object> {
+  return withStoppedMember(directory, 'read', async (member) => {
+    const engine = await openCurrentLayout(member.engines, member);
+    return describeState(await StateStore.open({ engine, clusterId: member.clusterId }));
   });
 }
 
@@ -69,7 +65,7 @@ t.test(
       const flags = ['--name=default', `--data-dir=${dataDir}`, `--bump-revision=${bump}`];
       const printed = await outputOf(command, 'snapshot', 'restore', file, ...flags);
       const [clusterId] = /(?<=of cluster )\w+/.exec(printed)!;
-      return { clusterId, records: await recordsOf(join(dataDir, 'keelson')) };
+      return { clusterId, state: await stateOf(join(dataDir, 'keelson')) };
     };
     for (const bump of [0, 100]) {
       const released = await restore(releasedCommand(LAST_RELEASE), 'released', bump);

@@ -2,22 +2,21 @@
  * Goal: a three-member cluster of the last release is upgraded one member at a time, under writes.
  * Method: after each replacement the new member leads, and in a long run every member in turn.
  * Current clients record a history, and the release's API server stays up as an old client.
- * A second test undoes the upgrade of all members.
+ * Then a backup in etcd's format takes the cluster back.
  *
  * `KEELSON_UPGRADE_MIB=420` adds a cluster with TLS and that much data, which goes from the last
- * release up, back and up again. `--grep TLS` runs only that.
+ * release up. `--grep TLS` runs only that.
  */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
 import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
-import { USUAL_SCHEMA_VERSION } from '../../store/mvcc';
 import { judgeRevisionOrder } from '../fault-injection/check';
 import { KvLoad } from '../end-to-end/commands/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../launch/process-cluster';
 import { outputOf, startUpgraded } from './command';
-import { upAndBack } from './large-store/up-and-back';
+import { upgradeLargeStore } from './large-store/upgrade';
 import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
 
 const skip = whyUnavailable(LAST_RELEASE);
@@ -27,14 +26,13 @@ t.test(
   { skip },
   upgradeUnderWrites,
 );
-t.test(`an upgrade from ${LAST_RELEASE} is undone with nothing lost (S60)`, { skip }, undoUpgrade);
 
 const largeMib = process.env['KEELSON_UPGRADE_MIB'];
 
 t.test(
-  `a large store with TLS goes up from ${LAST_RELEASE}, back and up again`,
+  `a large store with TLS goes up from ${LAST_RELEASE}`,
   { skip: largeMib === undefined ? 'set KEELSON_UPGRADE_MIB' : skip },
-  (t) => upAndBack(t, Number(largeMib)),
+  (t) => upgradeLargeStore(t, Number(largeMib)),
 );
 
 async function upgradeUnderWrites(t: Test): Promise<void> {
@@ -90,63 +88,15 @@ async function upgradeUnderWrites(t: Test): Promise<void> {
     'no member diverged and had its state rebuilt',
   );
   const backup = join(t.testdir(), 'backup');
-  await outputOf(old, 'snapshot', 'save', backup, inDataDir);
+  await outputOf(KEELSON, 'snapshot', 'save', '--format=etcd', backup, inDataDir);
   await cluster.stop();
   await stopUpgraded();
   for (const { lastEnd } of upgraded) t.equal(lastEnd?.how, 'exit code 0');
   await t.resolves(outputOf(KEELSON, 'verify', dataDir));
-  await t.resolves(outputOf(old, 'verify', dataDir));
-  const restored = `--data-dir=${join(t.testdirName, 'restored')}`;
-  await t.resolves(outputOf(old, 'snapshot', 'restore', backup, restored), 'the way back');
-}
 
-async function undoUpgrade(t: Test): Promise<void> {
-  const old = releasedCommand(LAST_RELEASE);
-  const cluster = await ProcessCluster.start(['--no-restart'], { command: old });
-  t.teardown(() => cluster.destroy());
-  const { dataDir } = cluster;
-  const replaced = new Map<string, SupervisedChild>();
-  const stopReplaced = () => Promise.all([...replaced.values()].map((member) => member.stop()));
-  t.teardown(stopReplaced);
-  const load = new KvLoad({ dataDir, writers: 4, readers: 2, random: new SeededRandom('undo') });
-  t.teardown(() => load.close());
-  const members = cluster.replicas();
-  const replaceAll = async (by: Parameters<typeof startUpgraded>[2]) => {
-    for (const { name, pid } of members) {
-      const running = replaced.get(name);
-      if (running === undefined) process.kill(pid, 'SIGTERM');
-      await (running?.stop() ?? eventually(`${name} has stopped`, () => !isAlive(pid)));
-      replaced.set(name, await startUpgraded(dataDir, name, by));
-      const before = load.acknowledged;
-      await eventually('writes are acknowledged', () => load.acknowledged > before + 200);
-    }
-  };
-  const expectHeld = async (running: ProcessCluster) => {
-    const formats = (await running.wholeStatus()).map(({ format }) => [
-      format?.version,
-      format?.isHeld,
-    ]);
-    t.strictSame(formats, Array(3).fill([USUAL_SCHEMA_VERSION, true]));
-  };
-
-  await replaceAll({ holdFormat: true });
-  await cluster.kubectl().ok(['create', 'configmap', 'held-members']);
-  await expectHeld(cluster);
-  await replaceAll({ command: old });
-  const history = await load.stop();
-  t.strictSame(load.problems, [], 'clients saw only retriable errors');
-  t.strictSame(judgeRevisionOrder(history).slice(0, 20), [], 'the history is linearizable');
-  await cluster.stop();
-  await stopReplaced();
-
-  const upgraded = await ProcessCluster.start(['--hold-format'], { dataDir });
-  t.teardown(() => upgraded.destroy());
-  await upgraded.kubectl().ok(['create', 'configmap', 'held-up']);
-  await expectHeld(upgraded);
-  await upgraded.stop();
-  await t.resolves(outputOf(old, 'verify', dataDir));
-  await cluster.up();
-  t.match(await cluster.kubectl().ok(['get', 'configmaps', '-oname']), /held-members\n.*held-up/);
-  const rebuilt = (await cluster.wholeStatus()).map((row) => row.rebuilt);
-  t.strictSame(rebuilt, [null, null, null], 'no member had its state rebuilt');
+  const restored = join(t.testdirName, 'restored');
+  await outputOf(old, 'snapshot', 'restore', backup, `--data-dir=${restored}`, '--replicas=1');
+  const back = await ProcessCluster.start([], { command: old, dataDir: restored });
+  t.teardown(() => back.destroy());
+  t.equal(await back.kubectl().ok(['get', 'configmaps', '-oname']), names, 'the way back (S60)');
 }

@@ -1,68 +1,126 @@
 /**
- * Goal: members of the last release and of this version agree on every entry, and take over each
- * other's unfinished sweeps (S2, S9).
- * Method: two states get the same random commands. One stays with the release and never sweeps. The
- * other has tiny limits, and is reopened by either version between slices.
+ * Goal: members of the last release and of this version agree on every entry, and whatever state
+ * that release leaves or sends is converted whole (S2, S60).
+ * Method: states of both get the same random commands. The release has tiny limits, so its sweeps
+ * and compactions are unfinished. Now and then its engine or its snapshot replaces the other state.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
-import { isLongRun } from '../../base/test-support/run-size';
 import { SeededRandom } from '../../base/ports/random';
-import { MemoryEngine } from '../../store/engine';
-import * as current from '../../store/state';
-import { Commands, expectSame, exported } from '../../store/state/sweep/test-support';
-import { at, Bench, CLUSTER } from '../../store/state/test-support';
-import { tuningWith } from '../../store/tuning';
+import { isLongRun } from '../../base/test-support/run-size';
+import type { CommandBody } from '../../store/command';
+import * as engines from '../../store/engine';
+import { importRecords } from '../../store/legacy';
+import type { StateStore } from '../../store/state';
+import * as support from '../../store/state/test-support';
+import type * as tunings from '../../store/tuning';
+import { convert, describeState, enginesWith, expectSame, recordsOf } from './conversion/states';
 import { LAST_RELEASE, releaseFolder, whyUnavailable } from './release';
 
-const SEEDS = isLongRun ? 100 : 15;
+const { Bench, CLUSTER, at } = support;
+const SEEDS = isLongRun ? 200 : 15;
 
 t.setTimeout(600_000);
 
-async function open({ StateStore }: typeof current, engine: MemoryEngine, keysMax: number) {
-  const batches: current.BatchResult[] = [];
-  const store = await StateStore.open({
-    engine,
-    clusterId: CLUSTER,
-    tuning: tuningWith({ batchLimits: { keysMax, bytesMax: 1e6 } }),
-    onApplied: (batch) => void batches.push(batch),
-  });
-  return new Bench(engine, store, batches);
+/** The random commands of the release's own tests. */
+interface Commands {
+  revision: number;
+  setUp(): CommandBody[];
+  next(authRevision: number): CommandBody;
+  body(): CommandBody;
+  past(): number;
 }
 
-async function runSeed(seed: number, released: typeof current): Promise<void> {
-  const hashesOf = async ({ store }: Bench) => {
-    await store.sweeper.finish();
-    return [store.stateHash(), await store.events.historyHash(at(0))];
-  };
+function load(path: string): unknown {
+  return createRequire(join(releaseFolder(LAST_RELEASE), 'dist/store/index.js'))(path);
+}
+
+/** Opens a state of the last release, on a fork of an engine or on a new one. */
+function openReleased(
+  options: { readonly keysMax: number; readonly retainsHistory: boolean },
+  engine: engines.MemoryEngine | engines.MemoryEngineOptions,
+): Promise<support.Bench> {
+  const { MemoryEngine } = load('./engine') as typeof engines;
+  const { tuningWith } = load('./tuning') as typeof tunings;
+  const { keysMax, retainsHistory } = options;
+  const tuning = tuningWith({ batchLimits: { keysMax, bytesMax: 1e6 } } as never);
+  const released = load('./state/test-support') as typeof support;
+  const own = 'fork' in engine ? engine.fork() : new MemoryEngine(engine);
+  return released.Bench.open(own, { tuning, retainsHistory });
+}
+
+async function received(store: StateStore): Promise<engines.MemoryEngine> {
+  const source = store.export();
+  const engine = new engines.MemoryEngine();
+  const sink = importRecords({ engine, clusterId: CLUSTER, ...(await source.meta()) });
+  for (let piece; (piece = await source.next(700));) await sink.write(piece);
+  source.close();
+  await sink.finish();
+  return engine;
+}
+
+/** The release reports its state hash without the keys of a sweep only once that has ended. */
+async function finished(
+  engine: engines.MemoryEngine,
+  retainsHistory: boolean,
+): Promise<StateStore> {
+  const { store } = await openReleased({ keysMax: 1e6, retainsHistory }, engine);
+  await (store as unknown as { sweeper: { finish(): Promise<void> } }).sweeper.finish();
+  return store;
+}
+
+async function converted(engine: engines.MemoryEngine, retainsHistory: boolean) {
+  const set = await enginesWith(await recordsOf(engine));
+  await convert(set);
+  const bench = await Bench.open(set.current, { retainsHistory });
+  const wanted = await describeState(await finished(engine, retainsHistory));
+  expectSame('state', await describeState(bench.store), wanted);
+  return bench;
+}
+
+async function runSeed(seed: number): Promise<void> {
+  const hashesOf = async (store: StateStore) => [
+    store.stateHash(),
+    await store.events.historyHash(at(0)),
+  ];
   const random = new SeededRandom(`verdicts ${seed}`);
-  const commands = new Commands(random);
+  const released = load('./state/sweep/test-support') as {
+    Commands: new (random: SeededRandom) => Commands;
+  };
+  const commands = new released.Commands(random);
+  const retainsHistory = seed % 3 !== 0;
+  // The keys of a scattered lease are swept within an apply, so only a kill leaves that undone.
+  const killed: engines.MemoryEngine[] = [];
+  let writes = 0;
+  const onWrite = () => void (++writes % 29 === 0 && killed.push(old.engine.fork()));
   const keysMax = random.pick([1, 4, 1e6]);
-  const old = await open(released, new MemoryEngine(), 1e6);
-  let mixed = await open(current, new MemoryEngine(), keysMax);
-  for (const each of [old, mixed]) await each.apply(...commands.setUp());
+  const old: support.Bench = await openReleased({ keysMax, retainsHistory }, { onWrite });
+  let current = await Bench.open();
+  for (const each of [old, current]) await each.apply(...commands.setUp());
   const next = () => (seed % 2 === 0 ? commands.next(old.store.auth().revision) : commands.body());
   for (let step = 0; step < 60; step++) {
     const bodies = Array.from({ length: 1 + random.below(5) }, next);
     const wanted = await old.apply(...bodies);
-    expectSame('results', (await mixed.apply(...bodies)).results, wanted.results);
+    expectSame('results', (await current.apply(...bodies)).results, wanted.results);
     commands.revision = wanted.revision;
-    for (let slices = random.below(4); slices > 0; slices--) await mixed.store.compactSlice(3);
-    if (random.below(6) > 0) continue;
-    const version = random.pick([current, current, released]);
-    mixed = await open(version, mixed.engine.fork(), keysMax);
-    if (version !== current) continue;
-    expectSame('export', await hashesOf(await exported(mixed.store)), await hashesOf(old));
+    if (random.below(4) === 0) await old.store.retainer.release(commands.past());
+    for (let slices = random.below(4); slices > 0; slices--) await old.store.compactSlice(3);
+    if (random.below(4) > 0) continue;
+    const reference = await finished(old.engine, retainsHistory);
+    expectSame('hashes', await hashesOf(current.store), await hashesOf(reference));
+    if (random.below(3) === 0) {
+      current = await Bench.open(await received(old.store));
+      expectSame('received hashes', await hashesOf(current.store), await hashesOf(reference));
+      continue;
+    }
+    current = await converted(old.engine, retainsHistory);
   }
-  expectSame('hashes', await hashesOf(mixed), await hashesOf(old));
+  for (const engine of killed) await converted(engine, retainsHistory);
 }
 
 const skip = whyUnavailable(LAST_RELEASE);
 
 t.test(`${LAST_RELEASE} gives the same results and hashes`, { skip }, async (t) => {
-  const path = join(releaseFolder(LAST_RELEASE), 'dist/store/state');
-  const released = createRequire(__filename)(path) as typeof current;
-  for (let seed = 0; seed < SEEDS; seed++)
-    await t.resolves(runSeed(seed, released), `seed ${seed}`);
+  for (let seed = 0; seed < SEEDS; seed++) await t.resolves(runSeed(seed), `seed ${seed}`);
 });

@@ -13,7 +13,7 @@ import { SeededRandom } from '../../base/ports/random';
 import { RELEASE_NUMBER } from '../../base/releases';
 import { encodeHello, type Hello } from '../../raft/transport/codec';
 import { CLOSE_CODES } from '../../raft/transport/hello';
-import { SCHEMA_VERSION } from '../../store/mvcc';
+import { HELLO_SCHEMA } from '../../store/replica';
 import { Auth, KV } from '../../store/etcd/proto';
 import { enterService } from '../etcd/member/promotion';
 import { memberOptions } from '../library/store/test-support';
@@ -174,7 +174,7 @@ t.test('a hello needs a proof, which a log ID is not', async (t) => {
     ...common,
     logId: shown,
     incarnation: 1,
-    storeSchema: SCHEMA_VERSION,
+    storeSchema: HELLO_SCHEMA,
     address: planned[3]!.address,
   };
   for (const protocol of ['raft', 'snapshot'] as const) {
@@ -235,7 +235,7 @@ t.test('a new member that has no state yet answers only the members that it dial
     expectedPeerId: NEW_ID,
     logId: '00000000000000aa',
     incarnation: 1,
-    storeSchema: SCHEMA_VERSION,
+    storeSchema: HELLO_SCHEMA,
     address: planned[2]!.address,
   };
   const as = (memberId: string) => {

@@ -19,14 +19,15 @@ import {
   putApplied,
   putRetained,
   RecordWriter,
+  TABLE_NAMESPACES,
 } from '../mvcc';
-import { checkOwner, openState } from '../state';
+import { checkOwner, openState, writeFirstIndex } from '../state';
 import type { StoreTuning } from '../tuning';
 import { Needs } from './needs';
 import { OLD_NAMESPACE } from './records';
 import { StateWriter } from './state-writer';
 import { hasLegacyLayout, readStoredState, type StoredState } from './stored-state';
-import { TABLES, Translator } from './translator';
+import { Translator } from './translator';
 
 /** The owner of an engine set. */
 export interface ConversionOptions {
@@ -53,7 +54,7 @@ export const OLD_FORMAT =
   "once with this release's openStore, or use the command of the release that wrote it";
 
 const { current, shadow, revisionLog, history } = OLD_NAMESPACE;
-const NAMESPACES = [NAMESPACE.journal, current, shadow, revisionLog, history, ...TABLES];
+const NAMESPACES = [NAMESPACE.journal, current, shadow, revisionLog, history, ...TABLE_NAMESPACES];
 /** `unchecked` is not among them, since a conversion checks every record. */
 const COPIED_META = [META_KEYS.flushed, META_KEYS.installed, META_KEYS.grants, META_KEYS.untimed];
 const LOG_INTERVAL_MS = 5_000;
@@ -90,9 +91,10 @@ async function convert(
   old: KvEngine,
   options: ConversionOptions,
 ): Promise<KvEngine> {
+  const { clusterId, tuning } = options;
   await old.verified?.();
   if (old.damage !== undefined) throw old.damage;
-  checkOwner(old, options.clusterId);
+  checkOwner(old, clusterId);
   const state = await readStoredState(old);
   const needs = new Needs();
   const translator = new Translator(state);
@@ -103,12 +105,14 @@ async function convert(
   await options.onRead?.();
   await needs.check(old, options.indexBytes);
   const engine = await engines.create();
-  const writer = new StateWriter(engine, options.tuning);
+  const writer = new StateWriter(engine, tuning);
   try {
     await copy(old, state, writer, recordsOf(old, 'writing', needs.readBytes, options), options);
     await options.faults?.('convertBeforeCheck');
     // This rebuilds the state hash from the new records, and follows the journal.
-    await openState(engine, options.clusterId, []);
+    const { index, applied, compactDone } = await openState(engine, clusterId, [], tuning);
+    await writeFirstIndex(writer.bulk, index, { revision: applied.revision, compactDone }, tuning);
+    await writer.bulk.finish(() => undefined);
     return engine;
   } catch (error) {
     await writer.bulk.idle();

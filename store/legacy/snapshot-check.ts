@@ -12,6 +12,7 @@ import {
   META_KEYS,
   NAMESPACE,
   SCHEMA_VERSION,
+  TABLE_NAMESPACES,
   type StoredChange,
 } from '../mvcc';
 import {
@@ -22,11 +23,18 @@ import {
   type SnapshotHeader,
 } from '../state';
 import { OLD_NAMESPACE } from './records';
-import { TABLES, Translator } from './translator';
+import { Translator } from './translator';
 
 const LOCATION = 'a snapshot';
 const { current, revisionLog, history, leaseKey } = OLD_NAMESPACE;
-const NAMESPACES = new Set([NAMESPACE.meta, current, revisionLog, history, leaseKey, ...TABLES]);
+const NAMESPACES = new Set([
+  NAMESPACE.meta,
+  current,
+  revisionLog,
+  history,
+  leaseKey,
+  ...TABLE_NAMESPACES,
+]);
 
 /** An old record, and the change that it becomes. */
 export interface LegacyEntry extends EngineEntry {

@@ -9,13 +9,14 @@ import {
   putMetaCounter,
   RecordWriter,
   SCHEMA_VERSION,
+  TABLE_NAMESPACES,
   type AppliedRecord,
   type RecordSink,
   type StoredChange,
 } from '../mvcc';
 import { BulkWriter } from '../state';
 import type { StoreTuning } from '../tuning';
-import { TABLES, type Translator } from './translator';
+import type { Translator } from './translator';
 
 /** Fills one engine. One call at a time. */
 export class StateWriter {
@@ -32,7 +33,7 @@ export class StateWriter {
   /** Takes an old record, and the change that the translator has made of it. */
   add({ key, value }: EngineEntry, change: StoredChange | undefined): void {
     if (change !== undefined) this.#put(change);
-    else if (TABLES.includes(key[0] as number)) this.bulk.put(key, value);
+    else if (TABLE_NAMESPACES.includes(key[0] as number)) this.bulk.put(key, value);
   }
 
   /** Makes the state durable. `putPosition` writes `applied`, and what describes the engine. */

@@ -3,7 +3,7 @@
  * becomes a put under its revision, each logged delete a delete, and the rest of each sweep a range
  * delete. What was compacted, and is not retained, is left out. It reads and writes nothing.
  */
-import { emptyHash128, hash128ToHex, type Hash128 } from '../../base/encoding/hash128';
+import { addHash128, emptyHash128, type Hash128 } from '../../base/encoding/hash128';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { EngineEntry } from '../engine';
 import type { StoreError } from '../errors';
@@ -13,7 +13,8 @@ import {
   checkedBody,
   leaseIdOfKey,
   NAMESPACE,
-  recordCrc,
+  TABLE_NAMESPACES,
+  TableSums,
   type AppliedRecord,
   type StoredChange,
 } from '../mvcc';
@@ -39,13 +40,6 @@ export interface OldState {
   readonly refuse: (what: string) => StoreError;
 }
 
-const { lease, auth, user, role, member, removedMember, alarm, session } = NAMESPACE;
-const HASHED_TABLES: readonly number[] = [auth, user, role, session];
-const SUMMED_TABLES: readonly number[] = [lease, member, removedMember, alarm];
-
-/** The namespaces whose records are copied as they are. */
-export const TABLES: readonly number[] = [...HASHED_TABLES, ...SUMMED_TABLES];
-
 /** Takes each record of one state once, in any order. Throws `STORE_CORRUPT`. */
 export class Translator {
   readonly state: OldState;
@@ -55,9 +49,10 @@ export class Translator {
   readonly #cut: number;
   /** The number of changes in each revision above the cut. */
   readonly #changeCounts: Uint32Array;
+  /** The keys' share of the state hash, with and without those that a sweep has yet to remove. */
   readonly #oldHash: Hash128 = emptyHash128();
   readonly #newHash: Hash128 = emptyHash128();
-  #tablesCrc = 0;
+  readonly #tables = new TableSums();
   readonly #leaseIds = new Set<string>();
   readonly #usedLeaseIds = new Set<string>([NO_ID]);
   /** Above the cut: the changes, the puts that lack their version, and the missing history. */
@@ -120,9 +115,9 @@ export class Translator {
   /** Runs the final checks, and returns the position of the new state. */
   finish(): AppliedRecord {
     const { applied, refuse } = this.state;
-    if (hash128ToHex(this.#oldHash) !== hash128ToHex(applied.stateHash)) {
-      throw refuse('the state hash does not match the records');
-    }
+    const tablesCrc = this.#tables.crc;
+    const mismatch = this.#tables.mismatch({ ...applied, tablesCrc }, this.#oldHash);
+    if (mismatch !== undefined) throw refuse(mismatch);
     const gap = this.#changeCounts.indexOf(0);
     if (gap >= 0) throw refuse(`the revision log is missing revision ${this.#cut + 1 + gap}`);
     if (this.#changes !== this.#changeCounts.reduce((sum, count) => sum + count, 0)) {
@@ -135,7 +130,9 @@ export class Translator {
       if (leaseId === NO_ID || this.#leaseIds.has(leaseId)) continue;
       throw refuse('a key is attached to a missing lease');
     }
-    return { ...applied, stateHash: this.#newHash, tablesCrc: this.#tablesCrc };
+    const stateHash = this.#newHash.slice();
+    addHash128(stateHash, this.#tables.hash);
+    return { ...applied, stateHash, tablesCrc };
   }
 
   #addCurrent(entry: EngineEntry): StoredChange | undefined {
@@ -165,15 +162,8 @@ export class Translator {
 
   #addOther({ key, value }: EngineEntry): void {
     checkedBody(this.state.location, key, value);
-    const namespace = key[0] as number;
-    if (namespace === lease) this.#leaseIds.add(leaseIdOfKey(key));
-    if (SUMMED_TABLES.includes(namespace)) {
-      this.#tablesCrc = (this.#tablesCrc + recordCrc(value)) >>> 0;
-    } else if (HASHED_TABLES.includes(namespace)) {
-      for (const sum of [this.#oldHash, this.#newHash]) {
-        addToStateHash(sum, { engineKey: key, engineValue: value });
-      }
-    }
+    if (key[0] === NAMESPACE.lease) this.#leaseIds.add(leaseIdOfKey(key));
+    if (TABLE_NAMESPACES.includes(key[0] as number)) this.#tables.put(key, value);
   }
 
   #putOf({ keyValue, sub }: OldVersion): StoredChange {

@@ -17,5 +17,5 @@ export type { ReplicaFigures } from './replica-figures';
 export type { ReplicaConfig } from './replica-options';
 export { deferLog, isLogDeferred } from './recovery/deferred-log';
 export { markProvisional } from './recovery/provisional-revision';
-export { QUOTA_BYTES } from './join-parts';
+export { HELLO_SCHEMA, QUOTA_BYTES } from './join-parts';
 export { isSoleVoter } from './replica-state';

@@ -1,7 +1,7 @@
 /**
- * Goal: old log entries replay to the same results and hashes (S2, S9).
- * Method: the archive has random commands as 0.4.0 encoded them, and what it made of each without
- * sweeps. They are applied with tiny limits, and the state is reopened between slices.
+ * Goal: old log entries replay to the same results and hashes (S2).
+ * Method: the archive has random commands as 0.4.0 encoded them, and what it made of each.
+ * They are applied with tiny limits, and the state is reopened between slices.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,19 +9,17 @@ import t from 'tap';
 import { SeededRandom } from '../../../base/ports/random';
 import { decodeCommand } from '../../../store/command';
 import { MemoryEngine } from '../../../store/engine';
-import { decodeApplied, META_KEYS } from '../../../store/mvcc';
-import { expectSame } from '../../../store/state/sweep/test-support';
 import { Bench } from '../../../store/state/test-support';
 import { tuningWith } from '../../../store/tuning';
+import { expectSame } from '../conversion/states';
 import { unpack } from './archive';
 
 interface Recorded {
   readonly steps: readonly { readonly commands: readonly string[]; readonly results: unknown }[];
   readonly stateHash: unknown;
-  readonly logCrc: number;
 }
 
-async function replay({ steps, stateHash, logCrc }: Recorded, random: SeededRandom) {
+async function replay({ steps, stateHash }: Recorded, random: SeededRandom) {
   const tuning = tuningWith({ batchLimits: { keysMax: random.pick([1, 4, 1e6]), bytesMax: 1e6 } });
   let bench = await Bench.open(new MemoryEngine(), { tuning });
   for (const { commands, results } of steps) {
@@ -30,9 +28,7 @@ async function replay({ steps, stateHash, logCrc }: Recorded, random: SeededRand
     for (let slices = random.below(4); slices > 0; slices--) await bench.store.compactSlice(3);
     if (random.below(6) === 0) bench = await Bench.open(bench.engine.fork(), { tuning });
   }
-  await bench.store.sweeper.finish();
-  const applied = decodeApplied('the state', bench.engine.getSync(META_KEYS.applied)!);
-  expectSame('hashes', [bench.store.stateHash(), applied.logCrc], [stateHash, logCrc]);
+  expectSame('hash', bench.store.stateHash(), stateHash);
 }
 
 t.test('the entries of 0.4.0 give the results and hashes that they gave then', async (t) => {

@@ -8,7 +8,7 @@ import { RELEASE_NUMBER } from '../../../base/releases';
 import { RAFT_PROFILES } from '../../../raft';
 import { encodeHello } from '../../../raft/transport/codec';
 import { CLOSE_CODES } from '../../../raft/transport/hello';
-import { SCHEMA_VERSION } from '../../../store/mvcc';
+import { HELLO_SCHEMA } from '../../../store/replica';
 import { requireMemberFile } from '../../data-dir/member-file';
 import { planMembers } from '../../replica/test-support/real-members';
 import { connectStore } from '../../store-entry';
@@ -91,7 +91,7 @@ t.test('founders admit no stranger before or after their quorum', async (t) => {
     expectedPeerId: memberId,
     logId: '00000000000000aa',
     incarnation: 1,
-    storeSchema: SCHEMA_VERSION,
+    storeSchema: HELLO_SCHEMA,
     address: first.addresses[3]!,
   });
   const refusal = await new Promise((resolve) => {

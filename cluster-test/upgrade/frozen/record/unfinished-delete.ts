@@ -6,7 +6,7 @@ import { Level } from 'level';
 import { hasSweeps, type Run } from '../forms/form';
 import { BULK_PREFIX } from '../writes';
 
-/** Namespaces of docs/internals/keyspace.md. */
+/** Namespaces of store/legacy/records.ts. */
 const CURRENT_COLUMN = '\x10';
 const SWEEPS = '\x40';
 

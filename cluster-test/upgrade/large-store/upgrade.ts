@@ -1,9 +1,8 @@
 /**
- * Goal: a large store with TLS loses nothing in a held upgrade, the way back, and a final upgrade.
+ * Goal: a large store with TLS loses nothing in an upgrade.
  * Method: the steps of docs/upgrading.md, under writes, reads and a watch. Each member leads after
- * its replacement. On the way up and on the way back, the first member is away for so long that it
- * needs a snapshot from the other release. After each direction, every member's keys are compared
- * with the clients' history.
+ * its replacement. The first member is away for so long that it needs a snapshot from the old
+ * release. Afterwards every member's keys are compared with the clients' history.
  */
 import type { Test } from 'tap';
 import { SeededRandom } from '../../../base/ports/random';
@@ -40,14 +39,6 @@ const MISSED_MIB = 160;
 const RENEWED_TTL_SECONDS = 60;
 const SNAPSHOT_MS_MAX = 300_000;
 
-/** The replacement of all members. */
-interface Direction {
-  readonly name: string;
-  readonly command: string;
-  readonly holdsFormat: boolean;
-  readonly needsSnapshot: boolean;
-}
-
 /** The cluster, and all that its clients expect of it. */
 interface Scene {
   readonly cluster: SecureCluster;
@@ -59,7 +50,7 @@ interface Scene {
 }
 
 /** Runs the test with `mib` MiB of values. */
-export async function upAndBack(t: Test, mib: number): Promise<void> {
+export async function upgradeLargeStore(t: Test, mib: number): Promise<void> {
   if (!(mib > 0)) throw new Error('KEELSON_UPGRADE_MIB must be a number above 0');
   const old = releasedCommand(LAST_RELEASE);
   const scene = await startScene(t, old, mib);
@@ -67,22 +58,11 @@ export async function upAndBack(t: Test, mib: number): Promise<void> {
   const lease = await store.lease(RENEWED_TTL_SECONDS);
   const early = await cluster.addUser('early', DELETED);
   const beforeDeletions = new Date().toISOString();
-  await addKeepsake(scene, 'founded');
-
-  await go(t, scene, { name: 'up', command: KEELSON, holdsFormat: true, needsSnapshot: true });
-  const upgraded = await addKeepsake(scene, 'upgraded');
-  await expectPlan(t, undeleter(cluster, KEELSON, early), upgraded, 'an earlier user');
-
-  await go(t, scene, { name: 'back', command: old, holdsFormat: false, needsSnapshot: true });
-  const returned = await addKeepsake(scene, 'returned');
+  const founded = await addKeepsake(scene, 'founded');
   const late = await cluster.addUser('late', DELETED);
 
-  await go(t, scene, {
-    name: 'up-again',
-    command: KEELSON,
-    holdsFormat: false,
-    needsSnapshot: false,
-  });
+  await replaceAll(t, scene);
+  await expectPlan(t, undeleter(cluster, early), founded, 'an earlier user');
   // The checker would take a restored value for a write that took effect twice.
   t.strictSame(
     judgeRevisionOrder(await load.stop()).slice(0, 20),
@@ -91,17 +71,12 @@ export async function upAndBack(t: Test, mib: number): Promise<void> {
   );
   t.strictSame(load.problems, [], 'clients saw only retriable errors');
 
-  for (const keepsake of [upgraded, returned]) {
-    const { exitCode, stdout, stderr } = await planUndelete(
-      undeleter(cluster, KEELSON, late),
-      keepsake,
-    );
-    t.equal(exitCode, 1, `${keepsake.name}: a later user gets no plan`);
-    t.match(stdout + stderr, /compacted/, `${keepsake.name}: that user's history is compacted`);
-  }
+  const { exitCode, stdout, stderr } = await planUndelete(undeleter(cluster, late), founded);
+  t.equal(exitCode, 1, 'a later user gets no plan');
+  t.match(stdout + stderr, /compacted/, "that user's history is compacted");
   const since = [`--prefix=${DELETED}`, `--since=${beforeDeletions}`, '--yes'];
-  const restore = await undelete(undeleter(cluster, KEELSON), ...since);
-  t.equal(restore.exitCode, 0, 'undelete reaches back to a time before the first upgrade', restore);
+  const restore = await undelete(undeleter(cluster), ...since);
+  t.equal(restore.exitCode, 0, 'undelete reaches back to a time before the upgrade', restore);
   for (const keepsake of keepsakes) await expectRestored(t, store, keepsake);
   t.notOk(lease.signal.aborted, 'a lease was renewed throughout');
   await lease.revoke();
@@ -148,28 +123,25 @@ async function addKeepsake({ store, load, keepsakes }: Scene, name: string): Pro
 }
 
 /** Replaces one member after the other, and then checks everything. */
-async function go(t: Test, scene: Scene, direction: Direction): Promise<void> {
+async function replaceAll(t: Test, scene: Scene): Promise<void> {
   const { cluster, load, bulk } = scene;
-  const { name, command, holdsFormat, needsSnapshot } = direction;
   for (const [index, member] of cluster.members.entries()) {
-    const isLeftBehind = needsSnapshot && index === 0;
     await member.stop();
-    if (isLeftBehind) await bulk.write(MISSED_MIB);
+    if (index === 0) await bulk.write(MISSED_MIB);
     await moreWrites(load);
-    await member.restart({ 'hold-format': holdsFormat ? 'true' : '' }, command);
-    if (isLeftBehind) {
+    await member.restart({}, KEELSON);
+    if (index === 0) {
       await awaitSnapshot(member);
-      t.pass(`${name}: ${member.name} has verified a snapshot from the other release`);
+      // The old release still leads, so it grants a lease that this one must end.
+      await addKeepsake(scene, 'mixed');
     }
-    // The other release still leads, so it grants a lease that this one must end.
-    if (index === 0) await addKeepsake(scene, `mixed-${name}`);
     await cluster.makeLeader(member);
     await moreWrites(load);
   }
-  await expectData(t, scene, direction);
+  await expectData(t, scene);
   for (const keepsake of scene.keepsakes) {
     await expectKept(t, scene.store, keepsake);
-    await expectPlan(t, undeleter(cluster, command), keepsake, 'root');
+    await expectPlan(t, undeleter(cluster), keepsake, 'root');
   }
 }
 
@@ -180,39 +152,38 @@ async function moreWrites(load: KvLoad): Promise<void> {
 
 async function awaitSnapshot(member: RollingMember): Promise<void> {
   await eventually(
-    () => `${member.name} verifies a snapshot. Its log:\n${member.log}`,
-    () => member.log.includes('verified the received snapshot'),
+    () => `${member.name} installs a snapshot. Its log:\n${member.log}`,
+    () => member.log.includes('installed a snapshot'),
     SNAPSHOT_MS_MAX,
   );
 }
 
 /** Every member is healthy, and has each acknowledged write. */
-async function expectData(t: Test, scene: Scene, direction: Direction): Promise<void> {
+async function expectData(t: Test, scene: Scene): Promise<void> {
   const { cluster, store, load, bulk, mib } = scene;
-  const { name, holdsFormat } = direction;
   const history = await load.historySoFar(cluster.endpoints);
   const { writes, reads, events, finalStates } = history;
-  t.comment(`${name}: ${writes.length} writes, ${reads.length} reads, ${events.length} events`);
-  t.strictSame(load.problems, [], `${name}: clients saw only retriable errors`);
+  t.comment(`${writes.length} writes, ${reads.length} reads, ${events.length} events`);
+  t.strictSame(load.problems, [], 'clients saw only retriable errors');
   t.strictSame(
     judgeRevisionOrder(history).slice(0, 20),
     [],
-    `${name}: the history is linearizable, and every member has its state`,
+    'the history is linearizable, and every member has its state',
   );
   t.strictSame(
     finalStates.map((state) => bulk.wrongKeysIn(state)),
     [[], [], []],
-    `${name}: every member has all ${mib} MiB`,
+    `every member has all ${mib} MiB`,
   );
   for (const endpoint of await store.endpointStatus()) {
     if (!endpoint.reachable) throw new Error(`${endpoint.address}: ${endpoint.reason}`);
     const { name: member, databaseBytes, rebuiltMs, format, alarms } = endpoint.status;
     const reportedMib = Math.round(databaseBytes / MIB);
-    t.ok(reportedMib >= mib, `${name}: ${member} reports ${reportedMib} MiB`);
+    t.ok(reportedMib >= mib, `${member} reports ${reportedMib} MiB`);
     t.strictSame(
-      { rebuiltMs, isHeld: format?.isHeld, alarms },
-      { rebuiltMs: 0, isHeld: holdsFormat, alarms: [] },
-      `${name}: ${member} was not rebuilt, has no alarm, and holds the format only if told to`,
+      { rebuiltMs, version: format?.version, alarms },
+      { rebuiltMs: 0, version: 5, alarms: [] },
+      `${member} was not rebuilt, has no alarm, and is converted`,
     );
   }
 }
@@ -222,10 +193,6 @@ async function expectPlan(t: Test, by: Undeleter, keepsake: Keepsake, user: stri
   t.match(stdout + stderr, planOf(keepsake), `${keepsake.name}: ${user} can undelete the keys`);
 }
 
-function undeleter(
-  cluster: SecureCluster,
-  command: string,
-  identity: Identity = cluster.root,
-): Undeleter {
-  return { command, identity, endpoints: cluster.endpoints };
+function undeleter(cluster: SecureCluster, identity: Identity = cluster.root): Undeleter {
+  return { command: KEELSON, identity, endpoints: cluster.endpoints };
 }

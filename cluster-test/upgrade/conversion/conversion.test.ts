@@ -1,0 +1,188 @@
+/**
+ * Goal: a conversion leaves the old state or the whole new one, whatever cuts it or is wrong with
+ * the old state (S60).
+ * Method: the archive has the records and the snapshot of a small state of 0.9.0, and what that
+ * release read from it. It has unfinished sweeps, retained history, users, leases and a session.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { equalBytes } from '../../../base/encoding/bytes';
+import { SeededRandom } from '../../../base/ports/random';
+import { MemoryEngine, MemoryEngineSet, type EngineEntry } from '../../../store/engine';
+import { FreeSpace } from '../../../store/engine/free-space';
+import { hasLegacyLayout, LegacySnapshotCheck, upgradeSnapshot } from '../../../store/legacy';
+import { META_KEYS, NAMESPACE, putDamaged, putInstalled } from '../../../store/mvcc';
+import { putMetaCounter, RecordWriter, type RecordSink } from '../../../store/mvcc';
+import { SnapshotCheck } from '../../../store/state';
+import { Bench, CONF } from '../../../store/state/test-support';
+import { tuningWith } from '../../../store/tuning';
+import { unpack } from '../frozen/archive';
+import { convert, describeState, enginesWith, expectSame, recordsOf } from './states';
+
+interface Frozen {
+  /** Keys and values in hex. */
+  readonly records: readonly (readonly [string, string])[];
+  readonly backup: { readonly header: string; readonly stream: string; readonly keys: number };
+  readonly description: unknown;
+}
+
+const folder = t.testdir();
+const bytes = (hex: string): Uint8Array => Buffer.from(hex, 'hex');
+let frozen: Frozen;
+let records: readonly EngineEntry[];
+
+t.before(async () => {
+  await unpack('0.9.0-state', folder);
+  frozen = JSON.parse(readFileSync(join(folder, 'state.json'), 'utf8')) as Frozen;
+  records = frozen.records.map(([key, value]) => ({ key: bytes(key), value: bytes(value) }));
+});
+
+async function expectWhole(engines: MemoryEngineSet): Promise<void> {
+  await convert(engines);
+  const { store } = await Bench.open(engines.current.fork(), { retainsHistory: true });
+  expectSame('engines', engines.count, 1);
+  expectSame('state', await describeState(store), frozen.description);
+}
+
+async function expectUnchanged(engines: MemoryEngineSet, before = records): Promise<void> {
+  expectSame('engines', engines.count, 1);
+  expectSame('records', await recordsOf(engines.current), before);
+}
+
+async function withRecord(write: (writer: RecordWriter, sink: RecordSink) => void) {
+  const engines = await enginesWith(records);
+  const batch = engines.current.batch();
+  write(new RecordWriter(), batch);
+  await batch.write();
+  return engines;
+}
+
+/** Ends the process at step `at` of a conversion. Undefined if it has fewer steps. */
+async function cutAt(
+  at: number,
+  remains: (engines: MemoryEngineSet) => MemoryEngineSet,
+): Promise<MemoryEngineSet | undefined> {
+  let left = Infinity;
+  let end: (next: MemoryEngineSet) => void = () => undefined;
+  const ended = new Promise<MemoryEngineSet>((resolve) => (end = resolve));
+  const step = (): Promise<never> | undefined => {
+    if (--left !== 0) return undefined;
+    end(remains(engines));
+    return new Promise(() => undefined);
+  };
+  const engines = await enginesWith(records, new MemoryEngineSet({ gate: step }));
+  engines.beforeChange = () => void step();
+  left = at;
+  const converted = convert(engines, { faults: step, tuning: tuningWith({ bulkBatchBytes: 1 }) });
+  return Promise.race([ended, converted.then(() => undefined)]);
+}
+
+t.test('a kill or a power cut at each step leaves the old state or the new one', async (t) => {
+  const random = new SeededRandom('cuts');
+  const found = new Set<string>();
+  for (const remains of [
+    (engines: MemoryEngineSet) => engines.killed(),
+    (engines: MemoryEngineSet) => engines.powerCut(random),
+  ]) {
+    for (let at = 1, engines; (engines = await cutAt(at, remains)); at++) {
+      const isOld = hasLegacyLayout(engines.current);
+      found.add(`${isOld ? 'old' : 'new'} of ${engines.count}`);
+      if (isOld) expectSame('records', await recordsOf(engines.current), records);
+      await expectWhole(engines);
+    }
+  }
+  t.strictSame([...found], ['old of 1', 'old of 2', 'new of 2']);
+});
+
+t.test('a missing or corrupt record fails the conversion, or is not needed', async (t) => {
+  const { current, revisionLog, history } = { current: 0x10, revisionLog: 0x20, history: 0x30 };
+  const { journal, lease, user, session } = NAMESPACE;
+  const checked = [journal, current, revisionLog, history, user, session];
+  const missed = new Set<number | undefined>();
+  for (const [at, { key, value }] of records.entries()) {
+    const flipped = { key, value: value.map((byte, i) => (i === 0 ? byte ^ 1 : byte)) };
+    const isChecked = checked.includes(key[0]!) || key[0] === lease;
+    if (!isChecked || (at % 3 !== 0 && [journal, revisionLog, history].includes(key[0] as 1)))
+      continue;
+    for (const damaged of [records.toSpliced(at, 1), records.with(at, flipped)]) {
+      const engines = await enginesWith(damaged);
+      const error = await convert(engines).then(
+        () => undefined,
+        (thrown: Error) => thrown,
+      );
+      // Nothing refers to a lease without keys.
+      if (error === undefined && key[0] !== lease) await expectWhole(engines);
+      if (error === undefined) continue;
+      if (!/is corrupt: .* salvage of 0\.9\.0/.test(error.message)) throw error;
+      missed.add(key[0]);
+      await expectUnchanged(engines, damaged);
+    }
+  }
+  t.strictSame([...missed], [journal, current, revisionLog, history, lease, user, session]);
+});
+
+t.test('a state that is marked as corrupt, or is of another cluster, stays', async (t) => {
+  const marked = await withRecord((writer, sink) => putDamaged(writer, sink, 'a bad block'));
+  await t.rejects(convert(marked), { code: 'STORE_CORRUPT', message: /a bad block/ });
+  t.ok(hasLegacyLayout(marked.current));
+  const engines = await enginesWith(records);
+  await t.rejects(convert(engines, { clusterId: '00000000000000c2' }), /belongs to cluster/);
+  await t.rejects(convert(engines, { keepsOldFormat: true }), /a command does not convert/);
+  await expectUnchanged(engines);
+});
+
+t.test('without enough space or memory it changes nothing, and says how much', async (t) => {
+  const engines = await enginesWith(records);
+  const operations: string[] = [];
+  engines.beforeChange = (operation) => void operations.push(operation);
+  await t.rejects(convert(engines, { indexBytes: 1_000 }), {
+    code: 'STORE_NO_SPACE',
+    message: /index of its keys needs 1 MiB of memory.* Run it with 64 MiB/,
+  });
+  let freeBytes = 1_000;
+  const space = new FreeSpace({ freeBytes: async () => freeBytes, writesBytes: () => 2 ** 24 });
+  Object.assign(engines.current, { space });
+  await t.rejects(convert(engines), {
+    code: 'STORE_NO_SPACE',
+    message: /needs 1 MiB of disk space.* Free 17 MiB more.* Nothing was changed/,
+  });
+  t.strictSame(operations, ['open', 'open']);
+  await expectUnchanged(engines);
+  freeBytes += 17 * 2 ** 20;
+  await expectWhole(engines);
+});
+
+t.test('the records that describe the member survive, and the check is done', async (t) => {
+  const engines = await withRecord((writer, sink) => {
+    putInstalled(writer, sink, { index: 7, term: 1, configuration: CONF });
+    putMetaCounter(writer, sink, META_KEYS.unchecked, 7);
+  });
+  const old = engines.current.fork();
+  const engine = await convert(engines);
+  for (const name of ['flushed', 'installed', 'grants', 'untimed'] as const) {
+    t.ok(equalBytes(engine.getSync(META_KEYS[name])!, old.getSync(META_KEYS[name])!), name);
+  }
+  t.equal(engine.getSync(META_KEYS.unchecked), undefined);
+});
+
+t.test('an old backup is verified, and becomes a stream of today', async (t) => {
+  const { keys } = frozen.backup;
+  const [header, stream] = [bytes(frozen.backup.header), bytes(frozen.backup.stream)];
+  const upgrade = (...pieces: Uint8Array[]) =>
+    upgradeSnapshot({ header, pieces }, new MemoryEngine());
+  const old = new LegacySnapshotCheck(header);
+  old.look(stream);
+  old.finish();
+  const upgraded = await upgrade(stream.subarray(0, 999), stream.subarray(999));
+  const check = new SnapshotCheck(upgraded.header, { buildsIndex: true });
+  for await (const piece of upgraded.pieces()) check.look(piece);
+  check.finish();
+  t.strictSame([old.keys, check.keys], [keys, keys]);
+  t.strictSame(check.header.applied.stateHash, old.header.applied.stateHash);
+  await t.rejects(upgrade(stream.subarray(0, -1)), /corrupt: unexpected end of data/);
+  for (let at = 0; at < stream.length; at += 97) {
+    const flipped = stream.map((byte, i) => (i === at ? byte ^ 4 : byte));
+    await t.rejects(upgrade(flipped), { code: 'STORE_CORRUPT' });
+  }
+});

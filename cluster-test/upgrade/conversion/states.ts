@@ -1,0 +1,72 @@
+/** Moves an old state into today's engines, and describes a state of either release. */
+import { deepStrictEqual } from 'node:assert';
+import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import { MemoryEngineSet, readAll, type EngineEntry, type KvEngine } from '../../../store/engine';
+import type { WatchEvent } from '../../../store/kv';
+import { openCurrentLayout, type ConversionOptions } from '../../../store/legacy';
+import type { StateStore } from '../../../store/state';
+import { ALL, at, CLUSTER } from '../../../store/state/test-support';
+
+/** Throws unless both are equal, whatever holds their bytes. */
+export function expectSame(what: string, found: unknown, wanted: unknown): void {
+  deepStrictEqual({ [what]: plain(found) }, { [what]: plain(wanted) });
+}
+
+function plain(value: unknown): unknown {
+  if (value instanceof Uint8Array) return bytesId(value);
+  if (value instanceof Error) return (value as Error & { code?: string }).code ?? value;
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== 'object' || value === null) return value;
+  const fields = Object.entries(value).filter(([, each]) => each !== undefined);
+  return Object.fromEntries(fields.map(([name, each]) => [name, plain(each)]));
+}
+
+/** All records of an engine. */
+export function recordsOf(engine: KvEngine): Promise<EngineEntry[]> {
+  return readAll(engine, { start: EMPTY_BYTES });
+}
+
+/** Durably writes records into the active engine of an empty set. */
+export async function enginesWith(
+  records: readonly EngineEntry[],
+  engines = new MemoryEngineSet(),
+): Promise<MemoryEngineSet> {
+  const batch = engines.current.batch();
+  for (const { key, value } of records) batch.put(key, value);
+  await batch.write({ sync: true });
+  return engines;
+}
+
+/** Opens the engine as a start does. */
+export function convert(
+  engines: MemoryEngineSet,
+  options: Partial<ConversionOptions> = {},
+): Promise<KvEngine> {
+  return openCurrentLayout(engines, { clusterId: CLUSTER, clock: new ManualClock(), ...options });
+}
+
+/** What members compare, and what a client can read, down to the retained history. */
+export async function describeState(store: StateStore): Promise<object> {
+  const revision = store.revision();
+  const first = Math.max(1, store.retainer.retainedRevision);
+  const lists = [];
+  const events: WatchEvent[] = [];
+  for (let each = first; each <= revision; each++) {
+    const request = { range: ALL, revision: at(each), limit: 0 };
+    lists.push((await store.retained.list(request)).keyValues);
+  }
+  for (let next = { revision: at(first + 1), sub: 0 }; next.revision <= revision;) {
+    const page = await store.retained.events({ range: ALL, noPuts: false, ...next });
+    events.push(...page.events);
+    next = page.next;
+  }
+  return {
+    applied: store.applied(),
+    stateHash: store.stateHash(),
+    historyHash: await store.events.historyHash(at(0)),
+    first,
+    lists,
+    events,
+  };
+}
