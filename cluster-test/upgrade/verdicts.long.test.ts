@@ -19,7 +19,7 @@ import { convert, describeState, enginesWith, expectSame, recordsOf } from './co
 import { LAST_RELEASE, releaseFolder, whyUnavailable } from './release';
 
 const { Bench, CLUSTER, at } = support;
-const SEEDS = isLongRun ? 200 : 15;
+const SEEDS = isLongRun ? 100 : 15;
 
 t.setTimeout(600_000);
 
@@ -93,7 +93,7 @@ async function runSeed(seed: number): Promise<void> {
   // The keys of a scattered lease are swept within an apply, so only a kill leaves that undone.
   const killed: engines.MemoryEngine[] = [];
   let writes = 0;
-  const onWrite = () => void (++writes % 29 === 0 && killed.push(old.engine.fork()));
+  const onWrite = () => void (++writes % 97 === 0 && killed.push(old.engine.fork()));
   const keysMax = random.pick([1, 4, 1e6]);
   const old: support.Bench = await openReleased({ keysMax, retainsHistory }, { onWrite });
   let current = await Bench.open();

@@ -21,7 +21,7 @@ import {
   RecordWriter,
   TABLE_NAMESPACES,
 } from '../mvcc';
-import { checkOwner, openState, writeFirstIndex } from '../state';
+import { BulkWriter, checkOwner, openState, writeFirstIndex } from '../state';
 import type { StoreTuning } from '../tuning';
 import { Needs } from './needs';
 import { OLD_NAMESPACE } from './records';
@@ -106,16 +106,17 @@ async function convert(
   await needs.check(old, options.indexBytes);
   const engine = await engines.create();
   const writer = new StateWriter(engine, tuning);
+  const indexWriter = new BulkWriter(engine, tuning);
   try {
     await copy(old, state, writer, recordsOf(old, 'writing', needs.readBytes, options), options);
     await options.faults?.('convertBeforeCheck');
     // This rebuilds the state hash from the new records, and follows the journal.
     const { index, applied, compactDone } = await openState(engine, clusterId, [], tuning);
-    await writeFirstIndex(writer.bulk, index, { revision: applied.revision, compactDone }, tuning);
-    await writer.bulk.finish(() => undefined);
+    await writeFirstIndex(indexWriter, index, { revision: applied.revision, compactDone }, tuning);
+    await indexWriter.finish(() => undefined);
     return engine;
   } catch (error) {
-    await writer.bulk.idle();
+    await Promise.all([writer.bulk.idle(), indexWriter.idle()]);
     await engines.discard(engine);
     throw error;
   }

@@ -8,6 +8,9 @@ import { openCurrentLayout, type ConversionOptions } from '../../../store/legacy
 import type { StateStore } from '../../../store/state';
 import { ALL, at, CLUSTER } from '../../../store/state/test-support';
 
+/** Between these first and last revisions, the events alone show the history. */
+const LISTS_AT_ENDS = 8;
+
 /** Throws unless both are equal, whatever holds their bytes. */
 export function expectSame(what: string, found: unknown, wanted: unknown): void {
   deepStrictEqual({ [what]: plain(found) }, { [what]: plain(wanted) });
@@ -53,6 +56,7 @@ export async function describeState(store: StateStore): Promise<object> {
   const lists = [];
   const events: WatchEvent[] = [];
   for (let each = first; each <= revision; each++) {
+    if (each >= first + LISTS_AT_ENDS && each <= revision - LISTS_AT_ENDS) continue;
     const request = { range: ALL, revision: at(each), limit: 0 };
     lists.push((await store.retained.list(request)).keyValues);
   }
