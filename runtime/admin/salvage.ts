@@ -1,12 +1,15 @@
 /** Salvages a stopped member's directory, which stays unchanged, into a snapshot file. */
 import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
-import { dirname, resolve, sep } from 'node:path';
+import { dirname, join, resolve, sep } from 'node:path';
 import { CommandError } from '../../base/failure';
+import { copyToScratch } from '../../base/files/durable';
 import { RealDisk } from '../../base/node';
 import { lockForReading } from '../../base/node/directory-lock';
 import { salvageDamaged, type SalvageReport } from '../../store/backup/damaged/salvage-damaged';
 import type { OnProgress } from '../../store/backup/progress';
-import { lockMemberDirectory, requireMemberFile } from '../data-dir/member-file';
+import { isCorruption } from '../../store/errors';
+import { openCurrentLayout } from '../../store/legacy';
+import { lockMemberDirectory, requireMemberFile, type MemberFile } from '../data-dir/member-file';
 import { memberDirectories } from './member-directories';
 import { withMemberStorage } from './offline-member';
 import { prepareTarget } from './snapshot-target';
@@ -29,21 +32,42 @@ export async function salvageDirectory(
   const lock = await lockMemberDirectory({ lock: () => lockForReading(root) }, root, 'salvage');
   const disk = new RealDisk(root);
   let scratch: string | undefined;
+  let converted: RealDisk | undefined;
   const remove = (): void => {
     if (scratch !== undefined) rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
   };
   process.once('exit', remove);
   try {
     scratch = mkdtempSync(`${resolve(target)}.salvaging-`);
+    const copy = join(scratch, 'converted');
+    const convert = async (): Promise<RealDisk> => {
+      await convertCopy(root, copy, identity);
+      return (converted = new RealDisk(copy));
+    };
     const options = { ...identity, disk, location: root, target, allowAuthOff, onProgress };
     return await withMemberStorage(scratch, identity, ({ engines, clock }) =>
-      salvageDamaged({ ...options, scratch: engines, madeMs: clock.wallMs() }),
+      salvageDamaged({ ...options, convert, scratch: engines, madeMs: clock.wallMs() }),
     );
   } finally {
     process.off('exit', remove);
+    await converted?.close();
     remove();
     await disk.close();
     await lock.release();
+  }
+}
+
+/** Only an intact state of an older layout can be converted. */
+async function convertCopy(root: string, copy: string, identity: MemberFile): Promise<void> {
+  await copyToScratch(join(root, 'state'), join(copy, 'state'), /\.ldb$/);
+  try {
+    await withMemberStorage(copy, identity, (member) => openCurrentLayout(member.engines, member));
+  } catch (error) {
+    if (!isCorruption(error)) throw error;
+    throw new CommandError(
+      `The state in ${root} is corrupt, and has the format of keelson 0.9.0 or older. Run keelson ` +
+        'snapshot salvage of 0.9.0. This release restores its file.',
+    );
   }
 }
 

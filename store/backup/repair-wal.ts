@@ -9,7 +9,16 @@ import {
   type RepairResult,
   type SnapshotMeta,
 } from '../../raft';
-import { openCurrentLayout } from '../legacy';
+import { readAll } from '../engine';
+import { hasLegacyLayout } from '../legacy';
+import {
+  corrupt,
+  decodeApplied,
+  decodeMember,
+  META_KEYS,
+  NAMESPACE,
+  namespaceBounds,
+} from '../mvcc';
 import { StateStore } from '../state';
 import { walOptions, type OfflineMember } from './offline-member';
 
@@ -47,7 +56,7 @@ async function undoInterruptedRepair({ disk }: Pick<OfflineMember, 'disk'>): Pro
   await disk.syncDirectory('');
 }
 
-/** Makes a store's state durable, and returns its applied position and membership. */
+/** Makes a store's state durable, and returns its position and membership. It converts nothing. */
 export async function storeApplied(member: OfflineMember): Promise<SnapshotMeta> {
   const { disk, engines, location, clusterId } = member;
   if (!(await disk.list('')).includes('state')) {
@@ -55,11 +64,17 @@ export async function storeApplied(member: OfflineMember): Promise<SnapshotMeta>
       `Cannot repair ${location}: state/ is missing, so the cluster membership is unknown.`,
     );
   }
-  const engine = await openCurrentLayout(engines, member);
-  const state = await StateStore.open({ engine, clusterId });
-  const applied = state.applied() as SnapshotMeta;
-  const founders = [...state.members().members.keys()] as MemberId[];
-  await state.close();
+  const engine = await engines.open();
+  // The open checks the state. Every layout has the same records of its position and its members.
+  if (hasLegacyLayout(engine)) await engine.flush();
+  else await (await StateStore.open({ engine, clusterId })).close();
+  const value = engine.getSync(META_KEYS.applied);
+  if (value === undefined) throw corrupt(engine.location, 'meta record "applied" is missing');
+  const { index, term, configuration } = decodeApplied(engine.location, value);
+  const applied = { index, term, confState: configuration } as SnapshotMeta;
+  const founders = (await readAll(engine, namespaceBounds(NAMESPACE.member))).map(
+    (record) => decodeMember(engine.location, record.key, record.value).memberId as MemberId,
+  );
   if (applied.confState.voters.length > 0) return applied;
   if (founders.length > 0) return { ...applied, confState: simpleConfState(founders) };
   throw new CommandError(`Cannot repair ${location}: its state records no cluster membership.`);

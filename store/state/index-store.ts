@@ -6,6 +6,7 @@ import { copyBytes } from '../../base/encoding/bytes';
 import { mark } from '../../base/mark';
 import type { FaultPoint } from '../../base/ports/fault-point';
 import { chunksOf, type EngineBatch, type KvEngine } from '../engine';
+import { isCorruption } from '../errors';
 import { indexPartKey, META_KEYS, NAMESPACE, namespaceBounds } from '../mvcc';
 import { putIndexRecord, RecordWriter } from '../mvcc';
 import type { AppliedRecord, IndexRecord, KeyIndex } from '../mvcc';
@@ -111,12 +112,16 @@ export class IndexStore {
     });
   }
 
-  /** Called once the state is closed. Stores the index, if that shortens the next start. */
-  async last(): Promise<void> {
+  /**
+   * Called once the state is closed. Stores the index, if that shortens the next start. That of a
+   * damaged state is always tried, since it lets a salvage name the keys of lost records.
+   */
+  async last(isDamaged: boolean): Promise<void> {
     const { isOn, tuning, engine } = this.#options;
     await this.idle();
     if (!isOn || engine.damage !== undefined) return;
-    if (shortensStart(this.#index, this.#replayedBytes, tuning)) await this.#store(true);
+    if (isDamaged) await this.#store(true).catch(unlessCorruption);
+    else if (shortensStart(this.#index, this.#replayedBytes, tuning)) await this.#store(true);
   }
 
   /** Resolves when no write is running. Never rejects. */
@@ -135,7 +140,8 @@ export class IndexStore {
     const { engine, serial, flusher, faults, tuning, applied, isErasing, isClosed } = this.#options;
     const isCanceled = (): boolean => isErasing() || (isClosed() && !isLast);
     if (isCanceled()) return;
-    await this.#removeStrays();
+    // A damaged engine may reject the scan. No start reads a stray part.
+    await this.#removeStrays().catch(unlessCorruption);
     if (!(await this.#hasRoom())) {
       this.#postponedBytes = this.#replayedBytes + tuning.storedIndex.replayedBytesMin;
       return;
@@ -195,6 +201,10 @@ export class IndexStore {
     // A state that has closed meanwhile may have a successor on this engine.
     if (batch.length > 0) await serial.run(() => (isClosed() ? undefined : batch.write()));
   }
+}
+
+function unlessCorruption(error: unknown): void {
+  if (!isCorruption(error)) throw error;
 }
 
 function deleteParts(batch: EngineBatch, { generation, parts }: IndexRecord): void {

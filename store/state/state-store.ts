@@ -313,7 +313,7 @@ export class StateStore {
     this.#isClosed = true;
     this.exports.closeAll();
     await this.#serial.run(() => this.retainer.saveLast());
-    await this.indexStore.last();
+    await this.indexStore.last(this.checks.hasFailedScrub);
     await this.flusher.last();
   }
 

@@ -84,8 +84,8 @@ async function randomCommand(
 export async function fillAtRandom(writer: MemberWriter, random: Random): Promise<Content> {
   const run = async (commands: number): Promise<void> => {
     for (let i = 0; i < commands; i++) await writer.write(await randomCommand(random, writer));
-    if (random.below(3) === 0) await writer.state.sweeper.finish();
-    else if (writer.state.sweeper.isDue) await writer.state.sweeper.step();
+    if (random.below(3) === 0) await writer.state.indexStore.store();
+    for (let slices = random.below(4); slices > 0; slices--) await writer.state.compactSlice(40);
   };
   await writer.write({ kind: 'openSession', token: 7, sessionsMax: 4 });
   if (random.below(2) === 0) await writer.write(...ENABLE_AUTH);
@@ -116,7 +116,7 @@ export function damageAtRandom(copy: MemberCopy, random: Random): string {
   const path = random.pick(random.below(4) === 0 || tables.length === 0 ? others : tables);
   const used = fs.existsSync(path) ? fs.readFileSync(path).findLastIndex((byte) => byte > 0) : -1;
   if (used < 0) return 'nothing';
-  // A table has its keys first, and its users and its index last.
+  // A table has its position and its users first, and its index last.
   const anywhere = random.below(used + 1);
   const at = random.pick([anywhere, anywhere >> 2, anywhere >> 2, used - (anywhere >> 4)]);
   // Zeros or a cut at the end of a WAL are what a crash leaves.

@@ -23,11 +23,13 @@ const clusterId = '00000000000000c1';
 export const MEMBER_ID = '00000000000000a1';
 const members = [{ memberId: MEMBER_ID, name: 'a', address: '127.0.0.1:1' }];
 const requestId = { memberId: MEMBER_ID, incarnation: 1, counter: 1 };
-/** Small blocks, and a sweep for each delete of more than a few keys. */
+/** Small blocks, and one record for each delete of more than a few keys. */
 const tuning = tuningWith({
   level: { ...DEFAULT_TUNING.level, blockBytes: 1024 },
   batchLimits: { keysMax: 4, bytesMax: 1024 * 1024 },
 });
+
+const AS_MEMBER = { onFlushDamage: () => undefined };
 
 /** What a member holds. */
 export interface Content {
@@ -64,7 +66,7 @@ export class MemberWriter {
     const engines = new LevelEngineSet({ disk, root, tuning, isCompressed });
     const engine = await engines.open();
     const open = (on: KvEngine): Promise<StateStore> =>
-      StateStore.open({ engine: on, clusterId, initialMembers: members, tuning });
+      StateStore.open({ engine: on, clusterId, initialMembers: members, tuning, ...AS_MEMBER });
     const states = [await open(engine), await open(new MemoryEngine())] as const;
     return new MemberWriter(root, engine, states, () => engines.close().then(() => disk.close()));
   }
@@ -165,6 +167,7 @@ export class MemberCopy {
       clusterId,
       memberId: MEMBER_ID,
       scratch: new MemoryEngineSet(),
+      convert: () => Promise.reject(new Error('The layout is old')),
       target,
       madeMs: 0,
       allowAuthOff,

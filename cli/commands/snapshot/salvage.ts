@@ -11,9 +11,9 @@ export type SalvageFlags = SalvageSettings & SnapshotOutputFlags;
 
 const PARTIAL_EXIT_CODE = 2;
 const CAUSES: Record<DoubtfulRange['cause'], string> = {
-  unreadable: 'The damage hides changes to these keys',
+  unreadable: 'The last values of these keys are lost. A saved one is older',
   replayed: 'The last writes to these keys could not be replayed exactly',
-  unlocated: 'The keys do not match their checksum, and the damage could not be located',
+  unlocated: 'Changes are lost, and it is unknown which keys they concerned',
   lostWrites: 'The WAL lacks entries that the readable state does not have either',
 };
 

@@ -1,138 +1,136 @@
 /**
- * Turns the collected records into a state that opens, and its holes into doubts. The state hash
- * has the last word: if the records match it, the holes held nothing current. If they do not, and
- * no hole explains that, any key may be wrong.
+ * Turns the collected records into a state that opens, and what they lack into doubts. The hashes
+ * have the last word: if the records match them, nothing current is lost but the values that the
+ * index names. If they do not, and no hole or gap explains that, anything may be wrong.
  */
-import { bytesId, utf8 } from '../../../base/encoding/bytes';
-import { hash128ToHex } from '../../../base/encoding/hash128';
-import { NO_ID } from '../../../base/encoding/hex-id';
-import { CommandError } from '../../../base/failure';
+import { utf8 } from '../../../base/encoding/bytes';
+import { hash128ToHex, subtractHash128 } from '../../../base/encoding/hash128';
+import type { Entry } from '../../../raft';
 import type { KvEngine } from '../../engine';
-import { overlapping } from '../../key-range';
-import type { KeyRange, KeyValue, Revision } from '../../kv';
-import { STORE_LIMITS } from '../../limits';
-import {
-  addToStateHash,
-  beginJournal,
-  decodeMetaCounter,
-  isKnownSchema,
-  keyOfCurrent,
-  LATEST_SCHEMA_VERSION,
-  leaseIdOfKey,
-  META_KEYS,
-  NAMESPACE,
-  namespaceBounds,
-  putApplied,
-  putClusterId,
-  putFlushed,
-  putLease,
-  putMetaCounter,
-  RecordWriter,
-} from '../../mvcc';
-import { BulkWriter } from '../../state';
+import { asRange, overlapping } from '../../key-range';
+import type { Revision } from '../../kv';
+import { changeBounds, META_KEYS, NAMESPACE, type StoredPut } from '../../mvcc';
 import type { OnProgress } from '../progress';
 import type { Collected } from './collect';
 import { ALL_KEYS, Doubts } from './doubts';
-import { readSweeping, recordsOf, settleKeys, type Sweeping } from './settle';
+import { findLostVersions, rebuildIndex, type LostVersion, type Rebuilt } from './rebuild-index';
+import { recoverChange } from './recover-change';
+import { isLive, putChanges, settle, sumTables } from './settle';
 
-const { current, shadow, sweep, lease, auth, user, role, alarm, session } = NAMESPACE;
+const { lease, auth, user, role, member, removedMember, alarm, session } = NAMESPACE;
 const AUTH_SWITCH_KEY = Uint8Array.of(auth, ...utf8('meta'));
+
+/** Stands in for a lost value during the replay, which thus sees the key's revisions and lease. */
+export const LOST_VALUE: Uint8Array = utf8('\0this value was lost\0');
+
+/** Changes that are lost, and whose keys are unknown. */
+export interface LostChanges {
+  readonly firstRevision: number;
+  readonly lastRevision: number;
+  /** At least so many. 0 in compacted history, whose remaining records are not numbered. */
+  readonly countMin: number;
+}
 
 /** A state that is ready for the rest of the WAL. */
 export interface Assessed {
   readonly doubts: Doubts;
+  /** These keys have {@link LOST_VALUE}. */
+  readonly lostVersions: ReadonlyMap<string, LostVersion>;
+  readonly lostChanges: readonly LostChanges[];
   /** Leases that keys name and the state lacked. They got the longest TTL. */
   readonly missingLeases: readonly string[];
+}
+
+/** What {@link assessState} needs besides the records. */
+export interface AssessOptions {
+  readonly clusterId: string;
+  /** All readable entries, applied or not. */
+  readonly wal: readonly Entry[];
+  readonly onProgress?: OnProgress | undefined;
 }
 
 /** Completes the state in `engine`, at the collected position and without history. */
 export async function assessState(
   engine: KvEngine,
   collected: Collected,
-  clusterId: string,
-  onProgress?: OnProgress,
+  options: AssessOptions,
 ): Promise<Assessed> {
-  const { holes, meta, position, isApplied } = collected;
-  checkSchema(meta.get(bytesId(META_KEYS.schema)));
-  const cursor = meta.get(bytesId(META_KEYS.sweeping));
-  const isCursorLost = holes.hides(META_KEYS.sweeping);
-  const hasSweepHole = holes.all().overlaps(namespaceBounds(sweep));
-  const areSweepsLost = hasSweepHole && (isCursorLost || cursor !== undefined);
-  const sweeping = await readSweeping(engine, isCursorLost || areSweepsLost ? 'lost' : cursor);
-  const leaseIds = new Set<string>();
-  let { revision } = position;
-  const onKey = ({ leaseId, modRevision }: KeyValue): void => {
-    if (leaseId !== NO_ID) leaseIds.add(leaseId);
-    revision = Math.max(revision, modRevision) as Revision;
-  };
-  const { before: hash } = await settleKeys(engine, sweeping, onKey, onProgress);
-  for await (const { key, value } of recordsOf(engine, [auth, user, role, session])) {
-    addToStateHash(hash, { engineKey: key, engineValue: value });
-  }
-  const isExact = isApplied && hash128ToHex(hash) === hash128ToHex(position.stateHash);
-  const doubts = doubtsOf(collected, sweeping, isExact);
-  if (areSweepsLost) doubts.keys.unreadable.add(ALL_KEYS);
-
-  const bulk = new BulkWriter(engine);
-  const writer = new RecordWriter();
-  for await (const { key } of recordsOf(engine, [lease])) leaseIds.delete(leaseIdOfKey(key));
-  for (const leaseId of leaseIds) {
-    const ttlSeconds = STORE_LIMITS.leaseTtlSecondsMax;
-    const granted = { ttlSeconds, remainingSeconds: ttlSeconds, grantedRevision: revision };
-    putLease(writer, bulk, { leaseId, ...granted });
-    doubts.leases = true;
-  }
-  // An outdated alarm would reject every entry.
-  for await (const { key } of recordsOf(engine, doubts.commands ? [alarm] : [])) bulk.delete(key);
-  const applied = { ...position, revision, logCrc: 0 };
-  const begun = { ...applied, link: beginJournal(writer, bulk, applied) };
-  putApplied(writer, bulk, begun);
-  putFlushed(writer, bulk, begun);
-  putClusterId(writer, bulk, clusterId);
-  putMetaCounter(writer, bulk, META_KEYS.schema, LATEST_SCHEMA_VERSION);
-  await bulk.write();
-  return { doubts, missingLeases: [...leaseIds] };
-}
-
-function doubtsOf({ holes, isApplied }: Collected, sweeping: Sweeping, isExact: boolean): Doubts {
-  const doubts = new Doubts();
-  const lost = holes.all();
-  const hasHole = (...namespaces: number[]): boolean =>
-    namespaces.some((namespace) => lost.overlaps(namespaceBounds(namespace)));
-  doubts.leases = hasHole(lease);
-  doubts.commands = !isApplied || hasHole(alarm) || (!isExact && hasHole(session));
-  if (sweeping.queue === undefined || (!isExact && hasHole(shadow))) {
-    for (const { ranges } of sweeping.sweeps) {
-      for (const { start, end } of ranges) doubts.keys.unreadable.add({ start, end });
+  const { isApplied } = collected;
+  const sums = await sumTables(engine);
+  const expected = collected.position.stateHash.slice();
+  subtractHash128(expected, sums.hash);
+  const matches = ({ index }: Rebuilt): boolean =>
+    isApplied && hash128ToHex(index.hash) === hash128ToHex(expected);
+  let rebuilt = await rebuildIndex(engine, collected);
+  if (isApplied && !matches(rebuilt)) {
+    const change = await recoverChange(engine, rebuilt, expected, options.wal);
+    if (change !== undefined) {
+      await putChanges(engine, [change]);
+      rebuilt = await rebuildIndex(engine, collected);
     }
   }
-  if (isExact) return doubts;
-  // A shadow of a finished sweep may have returned, and no record tells that sweep's range.
-  if (sweeping.queue === undefined && hasHole(shadow)) doubts.keys.unreadable.add(ALL_KEYS);
-  for (const range of overlapping(lost.ranges, namespaceBounds(current))) {
-    doubts.keys.unreadable.add(keysOf(range));
-  }
-  doubts.users = hasHole(user, role);
+  const lostChanges = matches(rebuilt) ? [] : lostChangesOf(rebuilt, collected);
+  const doubts = new Doubts();
+  if (!isApplied || sums.crc !== collected.position.tablesCrc) doubtTables(doubts, collected);
+  if (!matches(rebuilt)) doubtHashed(doubts, collected, lostChanges.length > 0);
+
+  const { index } = rebuilt;
+  const lostVersions = await findLostVersions(engine, index);
+  for (const { pair } of lostVersions.values()) doubts.values.add(asRange(pair));
+  await putChanges(engine, [...lostVersions.values()].map(standInOf));
+  const missingLeases = await settle(engine, {
+    ...options,
+    position: { ...collected.position, revision: rebuilt.revision as Revision },
+    isKept: (put) => isLive(index, put),
+    // An outdated alarm would reject every entry.
+    cleared: doubts.commands ? [alarm] : [],
+  });
+  doubts.leases ||= missingLeases.length > 0;
+  return { doubts, lostVersions, lostChanges, missingLeases };
+}
+
+function standInOf({ pair, sub }: LostVersion): StoredPut {
+  const keyValue = { ...pair, value: LOST_VALUE };
+  return { kind: 'put', main: pair.modRevision, sub, isLast: true, keyValue };
+}
+
+function lostChangesOf({ gaps, sparseUntil }: Rebuilt, { holes }: Collected): LostChanges[] {
+  const sparse = sparseUntil > 0 ? [changeBounds(1, sparseUntil + 1)] : [];
+  const uncounted = sparse
+    .flatMap((bounds) => overlapping(holes.all().ranges, bounds))
+    .map(({ start, end }) => ({
+      firstRevision: revisionAt(start),
+      lastRevision: Math.min(sparseUntil, revisionAt(end as Uint8Array)),
+      countMin: 0,
+    }));
+  const counted = gaps.map(({ firstRevision, lastRevision, countMin }) => {
+    return { firstRevision, lastRevision, countMin };
+  });
+  return [...uncounted, ...counted];
+}
+
+/** The end of a block may be a shortened key. */
+function revisionAt(bound: Uint8Array): number {
+  return Number(Buffer.concat([bound, Buffer.alloc(8)]).readBigUInt64BE(1));
+}
+
+/** For leases, members and alarms that do not match their sum. */
+function doubtTables(doubts: Doubts, { holes, isApplied }: Collected): void {
+  const isUnexplained = holes.isUnlocated || !holes.hasAny(lease, member, removedMember, alarm);
+  doubts.leases = holes.hasAny(lease) || (isApplied && isUnexplained);
+  doubts.commands = !isApplied || holes.hasAny(alarm) || isUnexplained;
+}
+
+/** For keys, users and sessions that do not match the state hash. */
+function doubtHashed(doubts: Doubts, { holes, isApplied }: Collected, lacksChanges: boolean): void {
+  doubts.commands ||= holes.hasAny(session);
+  doubts.users = holes.hasAny(user, role);
   doubts.authSwitch = holes.hides(AUTH_SWITCH_KEY);
+  if (lacksChanges) doubts.keys.unlocated.add(ALL_KEYS);
   const isExplained = isApplied
-    ? hasHole(current, shadow, auth, user, role, session)
+    ? lacksChanges || holes.hasAny(auth, user, role, session)
     : holes.hides(META_KEYS.applied);
-  if (holes.isUnlocated || !isExplained) {
-    doubts.keys.unlocated.add(ALL_KEYS);
-    doubts.loseTrack();
-  }
-  return doubts;
-}
-
-/** The keys of a part of the current column. */
-function keysOf({ start, end }: KeyRange): KeyRange {
-  return { start: keyOfCurrent(start), end: end?.[0] === current ? keyOfCurrent(end) : undefined };
-}
-
-function checkSchema(value: Uint8Array | undefined): void {
-  const schema = value && decodeMetaCounter('', META_KEYS.schema, value);
-  if (schema === undefined || isKnownSchema(schema)) return;
-  throw new CommandError(
-    `The state has unsupported layout version ${schema}. Use the keelson version that wrote it.`,
-  );
+  if (isExplained && !holes.isUnlocated) return;
+  doubts.keys.unlocated.add(ALL_KEYS);
+  doubts.loseTrack();
 }

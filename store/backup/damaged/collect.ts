@@ -1,8 +1,8 @@
 /**
  * Copies the newest readable version of each record of a damaged state into an empty engine, and
- * notes where a newer one may be lost. The history is left out: it has no copy of a current value.
+ * notes where a newer one may be lost.
  */
-import { bytesId, viewOf } from '../../../base/encoding/bytes';
+import { bytesId, equalBytes, viewOf } from '../../../base/encoding/bytes';
 import type { EngineRange, KvEngine } from '../../engine';
 import type { LevelChange, LevelLayer, LevelRemains } from '../../engine/level/recovery/remains';
 import { isCorruption } from '../../errors';
@@ -10,13 +10,16 @@ import { asRange, isInRange } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
 import {
   checkedBody,
-  currentKeyOfShadow,
   decodeApplied,
   decodeFlushed,
   decodeJournal,
+  decodeMetaCounter,
   emptyApplied,
   META_KEYS,
   NAMESPACE,
+  namespaceBounds,
+  SCHEMA_VERSION,
+  TABLE_NAMESPACES,
   type AppliedRecord,
 } from '../../mvcc';
 import { BulkWriter } from '../../state';
@@ -25,9 +28,8 @@ import { RangeSet } from './range-set';
 
 /** Keeps sequence numbers in the engine while the layers have no order. */
 const SEQUENCES = Uint8Array.of(0xf0);
-const { meta, journal, current, shadow, sweep, lease, auth, user, role, alarm, session } =
-  NAMESPACE;
-const COPIED = new Set<unknown>([current, shadow, sweep, lease, auth, user, role, alarm, session]);
+const { meta, journal, auth } = NAMESPACE;
+const COPIED = new Set<unknown>([...TABLE_NAMESPACES, NAMESPACE.index, NAMESPACE.change]);
 
 /** The parts of a state that are lost. Ranges are those of engine keys. */
 export class Holes {
@@ -55,6 +57,12 @@ export class Holes {
   hides(key: Uint8Array): boolean {
     const first = this.#hiddenHoles.get(bytesId(key)) ?? 0;
     return this.#ranges.slice(first).some((range) => isInRange(key, range));
+  }
+
+  /** Whether a part of one of the namespaces is lost. */
+  hasAny(...namespaces: readonly number[]): boolean {
+    const lost = this.all();
+    return namespaces.some((namespace) => lost.overlaps(namespaceBounds(namespace)));
   }
 
   all(): RangeSet {
@@ -99,9 +107,9 @@ export async function collect(options: CollectOptions): Promise<Collected> {
       if (isApplied && isInWal(position) && (await isDamaged(layer))) break;
     }
     if (remains.isOrdered) holes.beginLayer();
-    for await (const { changes, range } of layer.parts()) {
+    for await (const { changes, range, misread } of layer.parts()) {
       if (changes === undefined) holes.add(range);
-      for (const found of changes ?? []) {
+      for (const found of changes ?? misread?.().filter(isRescued) ?? []) {
         const change = merged.repairs.get(found.sequence) ?? found;
         bytes += change.key.length + (change.value?.length ?? 0);
         if (remains.isOrdered || collector.isNewest(change)) collector.add(change);
@@ -112,6 +120,22 @@ export async function collect(options: CollectOptions): Promise<Collected> {
     await collector.bulk.write();
   }
   return collector.result();
+}
+
+/** The layout of the files, by the first record that tells. Older ones have other namespaces. */
+export async function layoutOf(remains: LevelRemains): Promise<number> {
+  for (const layer of remains.layers()) {
+    for await (const { changes = [] } of layer.parts()) {
+      for (const { key, value } of changes) {
+        if (value === undefined || !isIntact(key, value)) continue;
+        if (equalBytes(key, META_KEYS.schema)) return decodeMetaCounter('', key, value);
+        const [namespace = meta] = key;
+        if (namespace === NAMESPACE.change) return SCHEMA_VERSION;
+        if (namespace > journal && namespace < NAMESPACE.lease) return SCHEMA_VERSION - 1;
+      }
+    }
+  }
+  return SCHEMA_VERSION;
 }
 
 /** The state before the first entry. */
@@ -150,7 +174,9 @@ class Collector {
     if (namespace !== meta && namespace !== journal && !COPIED.has(namespace)) return;
     if (value !== undefined && !isIntact(key, value)) {
       // A merge has given it a valid block. Its key may be wrong too.
-      this.holes.isUnlocated ||= !this.#merged.overlaps(asRange({ key }));
+      // A gap or the index shows where a change belongs.
+      const isLocated = namespace === NAMESPACE.change || this.#merged.overlaps(asRange({ key }));
+      this.holes.isUnlocated ||= !isLocated;
       this.holes.add(asRange({ key }));
       return;
     }
@@ -187,9 +213,15 @@ async function isDamaged(layer: LevelLayer): Promise<boolean> {
   return false;
 }
 
+/** A change is never rewritten, so its own checksum vouches for it even in a bad block. */
+function isRescued({ key, value }: LevelChange, at: number, all: readonly LevelChange[]): boolean {
+  const isRemoved = at > 0 && equalBytes(key, (all[at - 1] as LevelChange).key);
+  return key[0] === NAMESPACE.change && value !== undefined && !isRemoved && isIntact(key, value);
+}
+
 function isIntact(key: Uint8Array, value: Uint8Array): boolean {
   try {
-    checkedBody('', key[0] === shadow ? currentKeyOfShadow(key) : key, value);
+    checkedBody('', key, value);
     return true;
   } catch (error) {
     if (isCorruption(error)) return false;

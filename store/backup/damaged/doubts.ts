@@ -24,6 +24,8 @@ export class Doubts {
     unlocated: new RangeSet(),
     lostWrites: new RangeSet(),
   };
+  /** The keys of which only the value is lost. */
+  readonly values = new RangeSet();
   /** Any lease may be lost, or may have ended. */
   leases = false;
   /** Any user or role may be lost or outdated. */
@@ -99,6 +101,7 @@ export class Doubts {
     if ('target' in step) {
       const range = asRange(step.range);
       const isRevision = step.target === 'modRevision' || step.target === 'createRevision';
+      if (step.target === 'value' && this.values.overlaps(range)) return true;
       return this.#has(range) || (isRevision && this.#shifted.overlaps(range));
     }
     if (step.kind === 'range') return step.revision !== 0 && this.shiftedFrom !== undefined;
@@ -113,7 +116,7 @@ export class Doubts {
       const range = asRange(step.kind === 'put' ? step : step.range);
       // A delete makes a revision only if it finds a key.
       if (isUnsure || (step.kind === 'deleteRange' && this.#has(range))) this.shiftedFrom ??= index;
-      if (isUnsure && !this.keys.unreadable.covers(range)) this.keys.replayed.add(range);
+      if (isUnsure) this.keys.replayed.add(range);
       if (this.shiftedFrom !== undefined && step.kind === 'put') this.#shifted.add(range);
     }
   }

@@ -1,5 +1,5 @@
 /** A union of key ranges that grows one range at a time. */
-import { countBelow, isEmptyRange, overlapping, subtractRanges } from '../../key-range';
+import { countBelow, isEmptyRange, overlapping } from '../../key-range';
 import type { KeyRange } from '../../kv';
 import { joinRanges } from '../../mvcc';
 
@@ -27,9 +27,5 @@ export class RangeSet {
 
   overlaps(range: KeyRange): boolean {
     return overlapping(this.ranges, range).length > 0;
-  }
-
-  covers(range: KeyRange): boolean {
-    return subtractRanges(range, this.ranges).length === 0;
   }
 }

@@ -18,12 +18,23 @@ export interface WalTail {
   readonly afterGap: readonly Entry[] | undefined;
 }
 
-/** Reads a WAL, with or without holes. The result gives its tail for a position. */
-export async function readWal(disk: Disk): Promise<(position: AppliedRecord) => WalTail> {
+/** What is readable of a WAL. */
+export interface WalRemains {
+  /** All entries, in no particular order. */
+  readonly entries: readonly Entry[];
+  readonly tailAfter: (position: AppliedRecord) => WalTail;
+}
+
+/** Reads a WAL, with or without holes. */
+export async function readWal(disk: Disk): Promise<WalRemains> {
   const remains = await readAllRuns(disk, 'wal');
-  if (remains !== undefined) return (position) => tailOf(remains, position);
-  const hasNeverRun = await isLogDeferred(disk, 1);
-  return ({ index }) => ({ entries: [], afterGap: hasNeverRun && index === 1 ? undefined : [] });
+  const entries = remains?.runs.flatMap((each) => each.entries) ?? [];
+  const hasNeverRun = remains === undefined && (await isLogDeferred(disk, 1));
+  const tailAfter = (position: AppliedRecord): WalTail => {
+    if (remains !== undefined) return tailOf(remains, position);
+    return { entries: [], afterGap: hasNeverRun && position.index === 1 ? undefined : [] };
+  };
+  return { entries, tailAfter };
 }
 
 function tailOf(remains: AllRuns, { index, term, configuration }: AppliedRecord): WalTail {
@@ -76,7 +87,7 @@ async function applyEntry(
   for (const leaseId of command
     ? doubts.follow(command, entry.index, state.auth().isEnabled)
     : []) {
-    for (const key of await state.attachedKeys(leaseId)) doubts.keys.replayed.add(asRange({ key }));
+    for (const key of state.index.keysOfLease(leaseId)) doubts.keys.replayed.add(asRange({ key }));
   }
   const { index, confState } = state.applied();
   const replayed = command && replayable(command, state, doubts);

@@ -20,7 +20,7 @@ import {
 } from '../../command';
 import { asRange, isInRange } from '../../key-range';
 import type { KeyValue, Operation, Revision } from '../../kv';
-import { currentKey } from '../../mvcc';
+import { changeKey } from '../../mvcc';
 import {
   damageAtRandom,
   edit,
@@ -138,6 +138,7 @@ t.test('a member with keys in a deep table, and changes in level 0', async (t) =
   await writer.write(...ENABLE_AUTH, { kind: 'leaseGrant', leaseId: leaseOf(1), ttlSeconds: 60 });
   for (let n = 0; n < KEYS; n++) await writer.write(put(n, `old ${n}`));
   await writer.write(put(5, 'leased', leaseOf(1)));
+  await writer.state.indexStore.store();
   await writer.merge();
   const merged = writer.index;
   for (let n = 80; n < KEYS; n++) await writer.write(n % 2 ? remove(n) : put(n, `new ${n}`));
@@ -176,7 +177,8 @@ t.test('a member with keys in a deep table, and changes in level 0', async (t) =
     },
     'a lost pointer': (copy) => fs.rmSync(join(copy.root, 'state', 'CURRENT-STATE')),
     'a damaged log': (copy) => flip(copy.files(/\.log$/)[0]!, 20),
-    'a lost block of replaced keys': (copy) => destroy(copy, '<old 100>'),
+    'a lost version that was replaced': (copy) => destroy(copy, '<old 100>'),
+    'a lost version that the WAL replaces': (copy) => destroy(copy, '<old 3>'),
     'a missing table with a link': async (copy) => {
       const path = await deep(copy);
       fs.mkdirSync(join(copy.level, 'unverified'));
@@ -194,44 +196,37 @@ t.test('a member with keys in a deep table, and changes in level 0', async (t) =
   }
 
   const block = await salvage((copy) => destroy(copy, '<old 40>'));
-  t.ok(listed(block).includes(40) && listed(block).length < 12, 'only the block is lost');
+  t.same(listed(block), [40], 'the stored index names the key, and its neighbours are rescued');
   t.match(block.report, { isComplete: false, damage: [/\.ldb has a bad block/] });
-  t.same(listed(block, 'replayed'), [2], 'a write that needs a lost key is listed');
-  t.match(block.report.losses, [/from WAL entry \d+ on may have other revisions/]);
+  t.same([block.report.ranges.length, block.report.losses], [1, []]);
+  t.notOk(block.keys.has('/k/040'));
+  t.match(bytesId(block.keys.get('/k/002')!.value), '<guarded', 'its revision is still compared');
   t.ok(block.report.revision > 1e9, 'clients relist');
 
-  const upper = await salvage((copy) => destroy(copy, '<new 100>'));
-  t.match(bytesId(upper.keys.get('/k/101')!.value), '<old 101>', 'a deleted key comes back');
-  t.ok(listed(upper).includes(101) && !listed(upper).includes(40), 'and is listed');
-  t.equal(upper.report.ranges[0]?.savedKeys, listed(upper).length);
+  const older = await salvage((copy) => destroy(copy, '<leased>'));
+  t.match(bytesId(older.keys.get('/k/005')!.value), '<old 5>', 'an older version is saved');
+  t.same([listed(older), older.report.ranges[0]?.savedKeys], [[5], 1], 'and is listed');
 
-  const copied = await salvage(async (copy) => {
+  const unnamed = await salvage(async (copy) => {
     await destroy(copy, '<old 40>');
-    await mergeUnverified(copy);
-  });
-  t.ok(listed(copied).includes(40) && listed(copied).length < 12, 'a merge of a bad block');
-  t.same(listed(copied, 'unlocated'), []);
+    await destroy(copy, 'index');
+  }, true);
+  t.equal(listed(unnamed, 'unlocated').length, KEYS, 'without the index the key is unknown');
+  t.same(unnamed.report.lostChanges, [{ firstRevision: 42, lastRevision: 42, countMin: 1 }]);
+  t.match(unnamed.report.losses[0], /^Lost changes of revision 42: at least 1\./);
 
-  const untraced = await salvage(async (copy) => {
-    await destroy(copy, '<old 40>');
-    await mergeUnverified(copy);
-    fs.rmSync(join(copy.level, 'unverified'), { recursive: true });
-  });
-  t.equal(listed(untraced, 'unlocated').length, KEYS, 'the same without its original');
+  for (const hasOriginal of [true, false]) {
+    const copied = await salvage(async (copy) => {
+      await destroy(copy, '<old 40>');
+      await mergeUnverified(copy);
+      if (!hasOriginal) fs.rmSync(join(copy.level, 'unverified'), { recursive: true });
+    });
+    t.same([listed(copied), copied.report.ranges.length], [[40], 1], 'a merge of a bad block');
+  }
 
   const noWal = await salvage((copy) => fs.rmSync(join(copy.root, 'wal'), { recursive: true }));
   t.equal(listed(noWal, 'lostWrites').length, KEYS);
   t.match(bytesId(noWal.keys.get('/k/001')!.value), '<in the log>');
-
-  // LevelDB aborts at most keys that are out of order, so this one changes after the merge.
-  const disordered = await salvage(async (copy) => {
-    const { path, at } = await locate(copy, '<old 40>');
-    await destroy(copy, '<old 40>');
-    await mergeUnverified(copy);
-    const original = join(copy.level, 'unverified', basename(path));
-    edit(original, (bytes) => bytes.write('1', bytes.lastIndexOf('/k/0', at) + 3));
-  });
-  t.ok(listed(disordered).includes(101) && !listed(disordered).includes(10));
 
   const loseRoot = (copy: MemberCopy): Promise<void> => destroy(copy, 'hash of root');
   await t.rejects(salvage(loseRoot), /open to every client.*--allow-auth-off/);
@@ -322,28 +317,75 @@ t.test('a replayed command is in doubt if it needs what is lost', (t) => {
     const isListed = doubts.keys.replayed.overlaps(asRange({ key: keyOf(2) }));
     t.equal(isListed || ended.length > 0, isInDoubt, name);
   }
+  const byValue = {
+    target: 'value',
+    result: 'equal',
+    range: { key: keyOf(1) },
+    value: EMPTY_BYTES,
+  };
+  const needsValue = {
+    'compares the revision of a lost value': [false, swap(1)],
+    'compares a lost value': [true, { kind: 'txn', txn: { ...swap(1).txn, compare: [byValue] } }],
+    'keeps a lost value': [false, txn({ ...put(1, ''), ignoreValue: true }, put(2, ''))],
+  } as const;
+  for (const [name, [isInDoubt, command]] of Object.entries(needsValue)) {
+    const doubts = new Doubts();
+    doubts.values.add(asRange({ key: keyOf(1) }));
+    doubts.follow(command as Command, 1, false);
+    t.equal(doubts.hasKeys, isInDoubt, name);
+  }
   const doubts = Object.assign(new Doubts(), { users: true });
   doubts.follow(ENABLE_AUTH[2] as Command, 1, false);
   t.ok(doubts.authSwitch, 'an "auth enable" may fail only for the lost root');
   t.end();
 });
 
-t.test('a large delete that is unfinished stays deleted, or is listed', async (t) => {
+t.test('the state hash confirms a guess at one lost change, but not at two', async (t) => {
   const writer = await newMember();
-  await writer.write({ kind: 'leaseGrant', leaseId: leaseOf(1), ttlSeconds: 60 });
-  for (let n = 0; n < KEYS; n++) await writer.write(put(n, `old ${n}`));
-  await writer.write(put(70, 'leased', leaseOf(1)), remove(60, 100));
-  await writer.write(put(70, 'shadow'), put(72, 'shadow'));
+  for (let n = 0; n < 40; n++) await writer.write(put(n, `old ${n}`));
+  await writer.write(remove(20, 30));
+  const released = writer.index;
+  await writer.write(put(1, 'new'), put(50, 'created'), remove(2));
   await writer.merge();
-  writer.kill();
-  await writer.write(remove(70), { kind: 'leaseRevoke', leaseId: leaseOf(1) });
-  const member = await writer.stop();
-  for (const lost of [undefined, 'sweeping', '<shadow>']) {
+  const member = await writer.stop(released);
+  const salvageWithout = async (...revisions: number[]): Promise<Salvaged> => {
     const copy = new MemberCopy(writer.root);
-    if (lost !== undefined) await destroy(copy, lost.slice(1));
+    const database = new Level<Uint8Array>(copy.level, { keyEncoding: 'view' });
+    for (const main of revisions) await database.del(changeKey(main, main === 42 ? 9 : 0));
+    await database.close();
     const salvaged = await copy.salvage();
-    t.same([salvaged.report.isComplete, unreported(member, salvaged)], [!lost, []], String(lost));
+    t.same(unreported(member, salvaged), []);
+    return salvaged;
+  };
+  for (const revision of [43, 44, 45]) t.ok((await salvageWithout(revision)).report.isComplete);
+  const lost = async (...revisions: number[]): Promise<unknown> =>
+    (await salvageWithout(...revisions)).report.lostChanges.map(Object.values);
+  t.same(await lost(42), [[42, 42, 1]], 'a large delete');
+  t.same(await lost(7), [[7, 7, 1]], 'a put that the WAL has released');
+  t.same(await lost(43, 44, 45), [[43, 45, 3]]);
+});
+
+t.test('a damaged state stores its index when it closes', async (t) => {
+  const writer = await newMember();
+  for (let n = 0; n < KEYS; n++) await writer.write(put(n, `old ${n}`));
+  await writer.merge();
+  const level = join(writer.root, 'state', '1');
+  for (const name of fs.readdirSync(level).filter((each) => each.endsWith('.ldb'))) {
+    const at = fs.readFileSync(join(level, name)).indexOf('<old 100>');
+    const file = fs.openSync(join(level, name), 'r+');
+    if (at >= 0) fs.writeSync(file, 'lost', at);
+    fs.closeSync(file);
   }
+  const { checks, ranges } = writer.state;
+  await t.rejects(checks.scrub(() => Promise.resolve()));
+  await t.rejects(ranges.get(keyOf(100)), { code: 'STORE_CORRUPT' });
+  const before = await ranges.list({ start: keyOf(0), end: keyOf(80) }, {});
+  t.equal(before.keyValues.length, 80, 'a list of intact values needs no scan');
+  await writer.state.close();
+  const member = await writer.stop(writer.index);
+  const salvaged = await new MemberCopy(writer.root).salvage();
+  t.same(unreported(member, salvaged), []);
+  t.match(salvaged.report.ranges, { length: 1, 0: { start: keyOf(100), cause: 'unreadable' } });
 });
 
 t.test('a lost position or a vanished key does not go unnoticed', async (t) => {
@@ -357,7 +399,7 @@ t.test('a lost position or a vanished key does not go unnoticed', async (t) => {
     await writer.merge();
     await writer.write(putAll('new'));
     const batch = writer.engine.batch();
-    if (!isPosition) batch.delete(currentKey(keyOf(3)));
+    if (!isPosition) batch.delete(changeKey(3, 3));
     await batch.write();
     await writer.state.flush();
     const member = await writer.stop(1);

@@ -1,104 +1,129 @@
-/** Finishes the large deletes (S9) of a copied state, and attaches its keys to their leases. */
-import { equalBytes } from '../../../base/encoding/bytes';
-import { emptyHash128, type Hash128 } from '../../../base/encoding/hash128';
+/** Turns the records in an engine into a state that opens, and has no history. */
+import { addHash128, emptyHash128 } from '../../../base/encoding/hash128';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { chunksOf, readAll, type EngineEntry, type KvEngine } from '../../engine';
-import type { KeyValue } from '../../kv';
+import { chunksOf, type EngineEntry, type EngineRange, type KvEngine } from '../../engine';
+import { STORE_LIMITS } from '../../limits';
 import {
-  addToStateHash,
-  currentKeyOfShadow,
-  decodeCurrent,
-  decodeSweep,
-  decodeSweeping,
+  beginJournal,
+  changeBounds,
+  decodeChange,
+  encodeChange,
+  hashPair,
+  leaseIdOfKey,
+  META_KEYS,
   NAMESPACE,
   namespaceBounds,
-  putAttachment,
+  putApplied,
+  putClusterId,
+  putFlushed,
+  putLease,
+  putMetaCounter,
   RecordWriter,
-  sweepKey,
-  SweepQueue,
-  type CurrentRecord,
-  type Sweep,
+  SCHEMA_VERSION,
+  TABLE_NAMESPACES,
+  TableSums,
+  type AppliedRecord,
+  type KeyIndex,
+  type StoredChange,
+  type StoredPut,
 } from '../../mvcc';
 import { BulkWriter } from '../../state';
 import type { OnProgress } from '../progress';
 
-/** What is known of the unfinished sweeps. */
-export interface Sweeping {
-  readonly sweeps: readonly Sweep[];
-  /** Undefined if it is unknown how far they are. Their ranges then keep all records. */
-  readonly queue: SweepQueue | undefined;
+const { meta, journal, lease, member, removedMember, index } = NAMESPACE;
+
+/** What a state keeps. It never has members. */
+export interface Settlement {
+  readonly clusterId: string;
+  /** Its hashes are replaced. */
+  readonly position: AppliedRecord;
+  /** True for at most one version of a key. */
+  readonly isKept: (put: StoredPut) => boolean;
+  /** The namespaces of the tables to clear. */
+  readonly cleared: readonly number[];
+  /** Records of tables, to add after that. */
+  readonly added?: readonly EngineEntry[];
+  readonly onProgress?: OnProgress | undefined;
 }
 
-const NO_SWEEPS: Sweeping = { sweeps: [], queue: SweepQueue.EMPTY };
-
-/** The state hashes of the keys. */
-export interface Settled {
-  /** With the deleted keys that no sweep had reached. */
-  readonly before: Hash128;
-  readonly after: Hash128;
-}
-
-/** `position` is the record `sweeping`, or undefined if there is none. */
-export async function readSweeping(
-  engine: KvEngine,
-  position: Uint8Array | 'lost' | undefined,
-): Promise<Sweeping> {
-  const records = await readAll(engine, namespaceBounds(NAMESPACE.sweep));
-  const sweeps = records.map(({ key, value }) => decodeSweep(engine.location, key, value));
-  if (position === undefined) return { sweeps, queue: SweepQueue.EMPTY };
-  if (position === 'lost') return { sweeps, queue: undefined };
-  return { sweeps, queue: decodeSweeping(engine.location, position, sweeps) };
-}
-
-/** Leaves exactly the live keys in the current column, and calls `onKey` for each. */
-export async function settleKeys(
-  engine: KvEngine,
-  { sweeps, queue }: Sweeping,
-  onKey: (keyValue: KeyValue) => void,
-  onProgress?: OnProgress,
-): Promise<Settled> {
-  const settled = { before: emptyHash128(), after: emptyHash128() };
+/** Resolves with the leases that keys name and the state lacked. They get the longest TTL. */
+export async function settle(engine: KvEngine, settlement: Settlement): Promise<string[]> {
+  const { clusterId, position, isKept, cleared, added = [], onProgress } = settlement;
+  const { revision } = position;
   const bulk = new BulkWriter(engine);
   const writer = new RecordWriter();
-  const ended = new Set((queue?.sweeps ?? sweeps).map(({ leaseId }) => leaseId));
-  ended.delete(NO_ID);
-  const settle = (storedKey: Uint8Array, record: CurrentRecord): void => {
-    const { key, leaseId } = record.keyValue;
-    const isShadow = storedKey !== record.engineKey;
-    const isLive = !ended.has(leaseId) && equalBytes(queue?.locate(key) ?? storedKey, storedKey);
-    addToStateHash(settled.before, record);
-    if (isShadow || !isLive) bulk.delete(storedKey);
-    if (!isLive) return;
-    if (isShadow) bulk.put(record.engineKey, record.engineValue);
-    if (leaseId !== NO_ID) putAttachment(writer, bulk, leaseId, key);
-    addToStateHash(settled.after, record);
-    onKey(record.keyValue);
-  };
-  for await (const { key } of recordsOf(engine, [NAMESPACE.leaseKey])) {
-    bulk.delete(key);
-    if (bulk.isDue) await bulk.write();
-  }
+  const keysHash = emptyHash128();
+  const leaseIds = new Set<string>();
   let bytes = 0;
-  for await (const { key, value } of recordsOf(engine, [NAMESPACE.current, NAMESPACE.shadow])) {
-    const engineKey = key[0] === NAMESPACE.shadow ? currentKeyOfShadow(key) : key;
-    settle(key, decodeCurrent(engine.location, engineKey, value));
+  for await (const { key, value } of recordsOf(engine, changeBounds(0))) {
+    const change = decodeChange(engine.location, key, value);
+    if (change.kind === 'put' && isKept(change)) {
+      addHash128(keysHash, hashPair(change.keyValue, change.sub));
+      leaseIds.add(change.keyValue.leaseId);
+    } else bulk.delete(key);
     if (bulk.isDue) await bulk.write();
     onProgress?.('checking', (bytes += key.length + value.length));
   }
-  for (const { main } of sweeps) bulk.delete(sweepKey(main));
+  for (const namespace of [meta, journal, member, removedMember, index, ...cleared]) {
+    for await (const { key } of recordsOf(engine, namespaceBounds(namespace))) bulk.delete(key);
+  }
+  for (const { key, value } of added) bulk.put(key, value);
+  leaseIds.delete(NO_ID);
+  for await (const { key } of recordsOf(engine, namespaceBounds(lease))) {
+    leaseIds.delete(leaseIdOfKey(key));
+  }
+  for (const leaseId of leaseIds) {
+    const ttlSeconds = STORE_LIMITS.leaseTtlSecondsMax;
+    const granted = { ttlSeconds, remainingSeconds: ttlSeconds, grantedRevision: revision };
+    putLease(writer, bulk, { leaseId, ...granted });
+  }
   await bulk.write();
-  if (queue !== undefined || sweeps.length === 0) return settled;
-  // A shadow may have replaced a record that was attached and counted.
-  const { after } = await settleKeys(engine, NO_SWEEPS, () => undefined, onProgress);
-  return { ...settled, after };
+
+  const { hash: stateHash, crc: tablesCrc } = await sumTables(engine);
+  addHash128(stateHash, keysHash);
+  const applied = { ...position, stateHash, tablesCrc, link: beginJournal(writer, bulk, position) };
+  putApplied(writer, bulk, applied);
+  putFlushed(writer, bulk, applied);
+  putClusterId(writer, bulk, clusterId);
+  putMetaCounter(writer, bulk, META_KEYS.schema, SCHEMA_VERSION);
+  putMetaCounter(writer, bulk, META_KEYS.baseRevision, revision);
+  putMetaCounter(writer, bulk, META_KEYS.compactDone, position.compactRevision);
+  await bulk.write();
+  return [...leaseIds];
 }
 
-/** The records of the namespaces, one namespace after the other. */
+/** Whether a put is the live version of its key. */
+export function isLive(keys: KeyIndex, { keyValue, main, sub }: StoredPut): boolean {
+  const version = keys.find(keyValue.key, Infinity);
+  return version?.main === main && version.sub === sub;
+}
+
+/** Adds changes to an engine. */
+export function putChanges(engine: KvEngine, changes: readonly StoredChange[]): Promise<void> {
+  const batch = engine.batch();
+  const writer = new RecordWriter();
+  for (const change of changes) {
+    const { key, value } = encodeChange(writer, change);
+    batch.put(key, value);
+  }
+  return batch.write();
+}
+
+/** The sums over the tables in an engine. */
+export async function sumTables(engine: KvEngine): Promise<TableSums> {
+  const sums = new TableSums();
+  for (const namespace of TABLE_NAMESPACES) {
+    for await (const { key, value } of recordsOf(engine, namespaceBounds(namespace))) {
+      sums.put(key, value);
+    }
+  }
+  return sums;
+}
+
+/** The records of a range, one at a time. */
 export async function* recordsOf(
   engine: KvEngine,
-  namespaces: readonly number[],
+  range: EngineRange,
 ): AsyncGenerator<EngineEntry> {
-  for (const namespace of namespaces) {
-    for await (const chunk of chunksOf(engine.iterate(namespaceBounds(namespace)))) yield* chunk;
-  }
+  for await (const chunk of chunksOf(engine.iterate(range))) yield* chunk;
 }

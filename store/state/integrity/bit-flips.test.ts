@@ -1,11 +1,11 @@
 /**
- * Goal: whichever bit of a member's state rots at rest, no read misses a key or returns a value of
+ * Goal: whichever bit of a member's state rots, at rest or in use, no read misses a key or returns a value of
  * another revision.
  *
- * Method: build a LevelDB state with tables, an unflushed log, history and a compaction, and a
- * snapshot of it. Flip one random bit in one file, and open the state as a replica does. It must be
- * rejected, or every read path must match a model that keeps all revisions. `test:long` flips 1,000
- * bits, a plain run 100.
+ * Method: build a LevelDB state with tables, an unflushed log, history, a compaction and a stored
+ * index, and a snapshot of it. Flip one random bit in one file, and open the state as a replica
+ * does. It must be rejected, or every read path must match a model that keeps all revisions.
+ * `test:long` flips 1,000 bits at rest, a plain run 100, and each half as many in use.
  */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -85,6 +85,7 @@ async function writeSound(directory: string): Promise<Sound> {
   await change(300);
   await store.flush();
   await change(100);
+  await store.indexStore.store();
   await bench.one({ kind: 'compact', revision: at(store.revision() - 200) });
   while (await store.compactSlice(100));
   await store.flush();
@@ -211,8 +212,10 @@ function filesIn(directory: string): string[] {
 
 t.setTimeout(600_000);
 
+let sound: Sound;
+t.before(async () => (sound = await writeSound(join(root, 'sound'))));
+
 t.test(`${FLIPS} single bit flips are each detected or harmless`, async (t) => {
-  const sound = await writeSound(join(root, 'sound'));
   const places = [...filesIn(join(root, 'sound')), SNAPSHOT];
   const outcomes = new Map<string, number>();
   for (let flip = 0; flip < FLIPS; flip++) {
@@ -230,6 +233,22 @@ t.test(`${FLIPS} single bit flips are each detected or harmless`, async (t) => {
   }
   for (const [what, times] of [...outcomes].sort()) t.comment(`${times} x ${what}`);
   t.ok(outcomes.size >= 5, 'different files were hit where it matters');
+});
+
+t.test('a bit that flips under a running member fails a read, or is harmless', async (t) => {
+  const tables = filesIn(join(root, 'sound')).filter((file) => file.endsWith('.ldb'));
+  const outcomes = new Set<FlipResult>();
+  for (let flip = 0; flip < FLIPS / 2; flip++) {
+    const random = new SeededRandom(`running ${flip}`);
+    const file = random.pick(tables);
+    const bytes = readFileSync(join(root, 'sound', file));
+    const engines = copyWith(file, bytes);
+    const store = await StateStore.open({ engine: await engines.open(), clusterId: CLUSTER });
+    writeFileSync(join(root, 'flipped', file), flipBit(bytes, random), { flag: 'r+' });
+    outcomes.add(await judge(() => Promise.resolve(store), sound, true));
+    await engines.close();
+  }
+  t.same([...outcomes].sort(), ['harmless', 'refused']);
 });
 
 t.test('a table that rots under a running member is found by the next scrub', async (t) => {

@@ -1,6 +1,6 @@
 /** Looks for corruption in a state that is in use, and records it (S7). */
 import type { KvEngine } from '../../engine';
-import { storeError, type StoreError } from '../../errors';
+import { isCorruption, storeError, type StoreError } from '../../errors';
 import { putDamaged, RecordWriter, type IndexReader } from '../../mvcc';
 import type { ChoreQueue } from '../chore-queue';
 import type { StateExport } from '../snapshot/state-export';
@@ -24,6 +24,7 @@ export interface StateChecksOptions {
 export class StateChecks {
   /** For a state that came as files, whose blocks were verified as they arrived. */
   readonly received: ReceivedCheck;
+  hasFailedScrub = false;
   readonly #options: StateChecksOptions;
   readonly #scrubbed = new Set<StateExport>();
 
@@ -48,8 +49,13 @@ export class StateChecks {
 
   /** Verifies the files and all records, and gives the bytes read. An abort is `STORE_STOPPED`. */
   async scrub(pause: Pause, signal?: AbortSignal): Promise<number> {
-    const fileBytes = await this.#checkFiles(pause);
-    return fileBytes + (await this.#checkRecords(pause, signal));
+    try {
+      const fileBytes = await this.#checkFiles(pause);
+      return fileBytes + (await this.#checkRecords(pause, signal));
+    } catch (error) {
+      this.hasFailedScrub ||= isCorruption(error);
+      throw error;
+    }
   }
 
   /** Whether the start has left files to verify. */

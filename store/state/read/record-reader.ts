@@ -3,11 +3,13 @@
  * one, or missing or damaged, which is corruption (S7).
  */
 import { runSteps, waitFor, type Steps } from '../../../base/async/steps';
+import { equalBytes } from '../../../base/encoding/bytes';
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import { allowsSync, chunksOf, type KvEngine } from '../../engine';
+import { isCorruption } from '../../errors';
 import type { KeyValue } from '../../kv';
-import { changeKey, corrupt, decodeChange, describeKey, revisionOfKey } from '../../mvcc';
+import { changeKey, corrupt, decodeChange, describeKey } from '../../mvcc';
 import type { ChangePosition, RecordName } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
 
@@ -109,16 +111,22 @@ export class RecordReader {
     const iterator = engine.iterate({ start, end: changeKey(last.name.main, last.name.sub + 1) });
     let bytesLeft = tuning.lookups.runGap * run.reduce((sum, { name }) => sum + name.bytes, 0);
     let done = 0;
-    for await (const chunk of chunksOf(iterator, run.length)) {
-      for (const { key, value } of chunk) {
-        const { main, sub } = revisionOfKey(key);
-        const next = run[done];
-        bytesLeft -= value.length;
-        if (next?.name.main !== main || next.name.sub !== sub) continue;
-        pairs[next.at] = this.#pairOf(key, value);
-        done += 1;
+    let wantedKey = start;
+    try {
+      for await (const chunk of chunksOf(iterator, run.length)) {
+        for (const { key, value } of chunk) {
+          bytesLeft -= value.length;
+          // A damaged key may not be a revision at all.
+          if (done === run.length || !equalBytes(key, wantedKey)) continue;
+          pairs[(run[done] as Wanted).at] = this.#pairOf(key, value);
+          const next = run[++done]?.name;
+          if (next !== undefined) wantedKey = changeKey(next.main, next.sub);
+        }
+        if (done === run.length || bytesLeft < 0) break;
       }
-      if (done === run.length || bytesLeft < 0) break;
+    } catch (error) {
+      // The engine rejects a scan that may lead into damage. The lookups fail only within it.
+      if (!isCorruption(error)) throw error;
     }
     await this.#lookUp(run.slice(done), pairs);
   }
