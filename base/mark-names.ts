@@ -78,7 +78,7 @@ export const STORAGE_MARK_NAMES = [
   'state rewritten for erasure',
   'erasure waits for a reader',
   'pass over the files',
-  'scrub gave way',
+  'reader overtaken',
   'idle state flushed',
 ] as const;
 

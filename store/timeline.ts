@@ -78,31 +78,6 @@ export function thinned(timeline: Timeline, nowMs: number, kept: number): Timeli
   return [first, ...periods];
 }
 
-/** The bytes of the periods that end after `after`, and at `through` or before. */
-export function bytesBetween(timeline: Timeline, after: number, through: number): number {
-  return timeline
-    .slice(1)
-    .filter(({ revision }) => revision > after && revision <= through)
-    .reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-/**
- * The oldest revision after which the history through `through` takes at most `bytesMax`. A period
- * counts in full, even if only some of its revisions are within that span.
- */
-export function oldestWithin(timeline: Timeline, through: number, bytesMax: number): number {
-  let oldest = through;
-  let bytes = 0;
-  for (let at = timeline.length - 1; at > 0; at--) {
-    const start = (timeline[at - 1] as Period).revision;
-    if (start >= through) continue;
-    bytes += (timeline[at] as Period).bytes;
-    if (bytes > bytesMax) break;
-    oldest = start;
-  }
-  return oldest;
-}
-
 function mapped([first, ...rest]: Timeline, change: (period: Period) => Period): Timeline {
   return [change(first), ...rest.map(change)];
 }

@@ -32,7 +32,7 @@ export interface Retained {
 type Access = Pick<StoreAccess, 'network' | 'endpoints'>;
 
 const REACH_TIMEOUT_MS = 5_000;
-/** A page may wait for the sweep of a large delete. */
+/** A page may pass many changes on a slow disk. */
 const PAGE_TIMEOUT_MS = 5 * 60_000;
 
 /** Asks every member how far it reaches. Throws if none responds. */

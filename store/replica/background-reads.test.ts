@@ -28,20 +28,17 @@ const READERS: Record<string, StartReader> = {
     feed.openWatch({ start: utf8('a'), end: undefined }, 2 as Revision, sink);
     return feed;
   },
-  'the count index': (readSlice, fail) => {
+  'the stored index': (store, fail) => {
     const clock = new ManualClock();
-    const counter = { isDue: true, isWanted: false, readSlice };
     const scheduler = new MaintenanceScheduler({ clock, random: new SeededRandom('jobs'), fail });
     scheduler.add(
       stateJobs({
         current: {
-          counter,
-          sweeper: { hasPiece: false, isDue: false },
+          indexStore: { isDue: true, store },
           removal: { isHistoryDue: false },
         },
       } as never),
     );
-    clock.advance(clock.nextDueMs - clock.monotonicMs());
     return scheduler;
   },
 };

@@ -10,7 +10,7 @@
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
-import { currentKey } from '../mvcc';
+import { changeKey } from '../mvcc';
 import type { KeyValue, KvWatch, Revision, TransferResult, TxnKv, WatchEvent } from '../kv';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import { readWatch } from '../test-support/watch-reader';
@@ -314,12 +314,8 @@ t.test('a member that reads corrupt data stops, and its clients fail over (S7)',
   await run(kv.optimisticPut(utf8('a'), utf8('1'), 0 as Revision));
   await simulator.runFor(500); // The overlay drains.
   const batch = damaged.engines.current.batch();
-  batch.put(currentKey(utf8('a')), new Uint8Array(20));
+  batch.put(changeKey(2, 0), new Uint8Array(20));
   await batch.write();
-  // Reads see the engine as it was at the first apply after a drain.
-  await run(kv.optimisticPut(utf8('b'), utf8('1'), 0 as Revision));
-  await simulator.runFor(500);
-  await run(kv.optimisticPut(utf8('c'), utf8('1'), 0 as Revision));
   const own = cluster.client([damaged.address]).kv;
   const error = await run(own.get(utf8('a')).catch((error: unknown) => error));
   t.ok(error instanceof KeelsonError, 'no wrong answer');

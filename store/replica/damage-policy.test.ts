@@ -10,7 +10,7 @@ import { simpleConfState, type MemberId } from '../../raft';
 import type { KvEngine } from '../engine';
 import { storeError } from '../errors';
 import type { Revision, Txn } from '../kv';
-import { currentKey, NAMESPACE } from '../mvcc';
+import { changeKey, NAMESPACE } from '../mvcc';
 import { SimReplicas } from '../test-support/sim-replicas';
 import { readWatch } from '../test-support/watch-reader';
 import { DEFAULT_TUNING } from '../tuning';
@@ -47,12 +47,22 @@ async function setUp(name: string, count: number, config: Partial<ReplicaConfig>
 
 type World = Awaited<ReturnType<typeof setUp>>;
 
-function failScans(engine: KvEngine, namespace: number): void {
+/** Fails every read of a namespace, except that of the key `a`. */
+function failReads(engine: KvEngine, namespace: number = NAMESPACE.change): void {
+  const isBad = (key: Uint8Array): boolean =>
+    key[0] === namespace && Buffer.compare(key, changeKey(2, 0)) !== 0;
   const iterate = engine.iterate.bind(engine);
   engine.iterate = (range, options) =>
     range.start[0] === namespace
       ? { next: fail, close: () => Promise.resolve() }
       : iterate(range, options);
+  const getMany = engine.getMany.bind(engine);
+  engine.getMany = (keys, ...rest) => (keys.some(isBad) ? fail() : getMany(keys, ...rest));
+  const getSync = engine.getSync.bind(engine);
+  engine.getSync = (key, ...rest) => {
+    if (isBad(key)) throw DAMAGE;
+    return getSync(key, ...rest);
+  };
 }
 
 interface Finder {
@@ -60,30 +70,13 @@ interface Finder {
   readonly meet: (world: World) => Promise<unknown>;
 }
 
-const SWEPT = { tuning: { batchLimits: { keysMax: 4, bytesMax: 1_000_000 } } };
+const LARGE_DELETE = { tuning: { batchLimits: { keysMax: 4, bytesMax: 1_000_000 } } };
 const FINDERS: Record<string, Finder> = {
-  'the count of keys': {
-    config: {
-      tuning: {
-        countBlocks: { ...DEFAULT_TUNING.countBlocks, keysMax: 16, newKeys: 8, mergedKeysMax: 4 },
-      },
-    },
-    meet: async ({ engine, put }) => {
-      failScans(engine, NAMESPACE.current);
-      for (let i = 0; i < 10; i++) await put(`m${i}`);
-    },
-  },
-  'a sweep': {
-    config: SWEPT,
+  'the storing of the index': {
+    config: { tuning: { storedIndex: { ...DEFAULT_TUNING.storedIndex, replayedBytesMin: 1e6 } } },
     meet: ({ engine, kv, run }) => {
-      failScans(engine, NAMESPACE.revisionLog);
-      return run(kv.txn(DELETION));
-    },
-  },
-  compaction: {
-    meet: ({ engine, kv, run }) => {
-      failScans(engine, NAMESPACE.revisionLog);
-      return run(kv.compact(5 as Revision));
+      failReads(engine, NAMESPACE.index);
+      return run(kv.optimisticPut(utf8('m'), new Uint8Array(1e6), 0 as Revision));
     },
   },
   'a reclaim': {
@@ -92,32 +85,23 @@ const FINDERS: Record<string, Finder> = {
       return run(own.retained.erase());
     },
   },
-  'an estimate of the retained history': {
-    config: { undeleteKeptMs: 3_600_000 },
-    meet: async ({ cluster, engine, kv, run }) => {
-      await cluster.simulator.runFor(1_000);
-      const sizeBytes: KvEngine['sizeBytes'] = engine.sizeBytes.bind(engine);
-      (engine as KvEngine).sizeBytes = (range) => (range ? fail() : sizeBytes());
-      await run(kv.compact(12 as Revision));
-    },
-  },
   "a flush's trim of the journal": {
     config: { tuning: { flushEntries: 2 } },
     meet: async ({ engine, put }) => {
-      failScans(engine, NAMESPACE.journal);
+      failReads(engine, NAMESPACE.journal);
       for (let i = 0; i < 6; i++) await put(`m${i}`);
     },
   },
   'a watch that catches up': {
     meet: ({ cluster, engine, own }) => {
-      failScans(engine, NAMESPACE.revisionLog);
+      failReads(engine);
       own.openWatch(KEYS, 2 as Revision, { offer: () => true, end: () => undefined });
       return cluster.simulator.runFor(10);
     },
   },
   "a client's read": {
     meet: ({ engine, own, run }) => {
-      failScans(engine, NAMESPACE.current);
+      failReads(engine);
       return run(own.list(KEYS));
     },
   },
@@ -168,12 +152,12 @@ t.test('a single member stays up when its engine takes no more writes (S7)', asy
 });
 
 t.test('corruption in the history ends only the watches that need it', async (t) => {
-  for (const config of [{}, SWEPT]) {
+  for (const config of [{}, LARGE_DELETE]) {
     const { cluster, engine, own, run } = await setUp('watches', 1, config);
     const ended: unknown[] = [];
     const sink = { offer: () => true, end: (error: unknown) => void ended.push(error) };
     own.openWatch({ start: utf8('a'), end: utf8('b') }, 0 as Revision, sink);
-    failScans(engine, NAMESPACE.revisionLog);
+    failReads(engine);
     await run(own.txn(DELETION));
     const behind = readWatch(own.watch(KEYS, { startRevision: 2 as Revision }));
     t.match(await run(behind.next()), CORRUPT);
@@ -186,13 +170,7 @@ t.test('a single member starts with a damaged key, and expires no lease (S7)', a
   const { leaseId } = await cluster.simulator.runUntilSettled(kv.grantLease(5));
   await put('leased', leaseId);
   await cluster.stop(member);
-  member.engines.current.corrupt(currentKey(utf8('leased')), utf8('damaged'));
-  const open = member.engines.open.bind(member.engines);
-  member.engines.open = async () => {
-    const engine = await open();
-    failScans(engine, NAMESPACE.current);
-    return engine;
-  };
+  member.engines.current.corrupt(changeKey(13, 0), utf8('damaged'));
   await cluster.start(member);
   t.match(await put('b'), CORRUPT, 'it acknowledges no write');
   await cluster.simulator.runFor(20_000);
@@ -202,7 +180,7 @@ t.test('a single member starts with a damaged key, and expires no lease (S7)', a
 
 t.test('a damaged single member searches its tables for the damage once (S7)', async (t) => {
   const { cluster, engine, own, run } = await setUp('checks', 1);
-  failScans(engine, NAMESPACE.current);
+  failReads(engine);
   await run(own.list(KEYS));
   const checkFiles = t.captureFn(fail);
   Object.assign(engine, { checkFiles });
@@ -216,7 +194,7 @@ t.test('the alarm of a member that knows its damage cannot be disarmed (S7)', as
   const alarm = { kind: 'corrupt', memberId: member.memberId } as const;
   for (const isRaised of [true, false])
     t.equal(await run(own.setAlarm(alarm, isRaised)), undefined);
-  failScans(engine, NAMESPACE.current);
+  failReads(engine);
   await run(own.list(KEYS));
   await cluster.simulator.runFor(1_000);
   t.match(await run(own.setAlarm(alarm, false)), { message: /bad block/ });
@@ -225,7 +203,7 @@ t.test('the alarm of a member that knows its damage cannot be disarmed (S7)', as
 
 t.test("a single member's alarm outlasts a restart, until a scrub has passed (S7)", async (t) => {
   const { cluster, member, engine, own, run, put } = await setUp('earlier alarm', 1);
-  failScans(engine, NAMESPACE.current);
+  failReads(engine);
   await run(own.list(KEYS));
   await cluster.simulator.runFor(1_000);
   await cluster.stop(member);

@@ -1,6 +1,6 @@
 /**
- * Goal: large deletes look like small ones to clients, watches and other members (S9), and no
- * delete raises the quota alarm (S27).
+ * Goal: large deletes look like small ones to clients, watches and other members (S9), and
+ * raise no quota alarm (S27).
  * Method: replicas on simulated time, with batch limits so small that a few keys are many.
  */
 import { deepEqual } from 'node:assert';
@@ -8,8 +8,7 @@ import t, { type Test } from 'tap';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { KeyRange, KvWatch, Operation, Revision, TxnKv } from '../kv';
-import { META_KEYS, NAMESPACE } from '../mvcc';
-import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
+import { SimReplicas } from '../test-support/sim-replicas';
 import { readWatch } from '../test-support/watch-reader';
 import { WHOLE_REVISION_BYTES_MAX } from '../watch';
 import type { ReplicaConfig } from './replica-options';
@@ -37,16 +36,6 @@ async function setUp(t: Test, size: number, config: Partial<ReplicaConfig> = SMA
     for (const name of names(count)) await run(write(kv, put(name, value)));
   };
   return { cluster, simulator: cluster.simulator, first: cluster.members[0]!, kv, run, fill };
-}
-
-/** Makes each flush of a member take a while. */
-function slowDown({ engines, process }: SimMember): void {
-  const engine = engines.current;
-  const flush = engine.flush.bind(engine);
-  engine.flush = async (onRoom) => {
-    await new Promise<void>((resolve) => process!.clock.after(500, resolve));
-    return flush(onRoom);
-  };
 }
 
 async function partsOf(watch: KvWatch): Promise<string[][]> {
@@ -91,25 +80,18 @@ t.test('every kind of watch gets all events of a large delete, in order (S9, S32
   }
 });
 
-t.test('a transaction on many large keys lets the event loop take turns (S9)', async (t) => {
+t.test('a transaction on many large keys reads none of their values (S9)', async (t) => {
   const { first, kv, run, fill } = await setUp(t, 1);
   const value = new Uint8Array(200_000);
   await fill(100, value);
   const engine = first.engines.current;
   const getSync = engine.getSync.bind(engine);
-  const getMany = engine.getMany.bind(engine);
+  const lookups = t.capture(engine, 'getMany', engine.getMany.bind(engine));
   let bytes = 0;
-  let bytesMax = 0;
   engine.getSync = (...read) => {
     const found = getSync(...read);
-    if (bytes === 0) first.process!.clock.after(0, () => (bytes = 0));
     bytes += found?.length ?? 0;
-    bytesMax = Math.max(bytesMax, bytes);
     return found;
-  };
-  engine.getMany = (...read) => {
-    bytes = 0;
-    return getMany(...read);
   };
   const keys = names(100);
   await run(write(kv, ...keys.slice(0, 50).map((key) => put(key))));
@@ -117,7 +99,7 @@ t.test('a transaction on many large keys lets the event loop take turns (S9)', a
     return { kind: 'deleteRange', range: { key: utf8(key) }, withPrevious: false };
   };
   await run(write(kv, ...keys.slice(50).map(remove)));
-  t.ok(bytesMax > 0 && bytesMax < 4e6, `at most ${bytesMax} of 20 MB are read in one turn`);
+  t.ok(bytes < value.length && lookups().length === 0, `${bytes} bytes are read`);
   const { keyValues } = await run(kv.list(prefix('a')));
   t.strictSame(
     keyValues.map((each) => `${fromUtf8(each.key)}=${fromUtf8(each.value)}`),
@@ -147,12 +129,11 @@ t.test('a watch that must hold too large a revision ends as compacted (S9)', asy
   t.equal((await run(watch({ noPrevious: true }).next())).events.length, count + 3);
 });
 
-t.test('reads, writes, backups and other watches do not wait for a sweep (S9)', async (t) => {
+t.test('reads, writes, backups and other watches see a large delete at once (S9)', async (t) => {
   const { first, kv, run, fill } = await setUp(t, 1, {
     tuning: { ...SMALL.tuning, flushEntries: 1e6 },
   });
   await fill(300, new Uint8Array(100_000));
-  slowDown(first);
   const { revision } = await run(write(kv, deletion('a')));
   const watch = kv.watch(prefix('b'), { startRevision: revision });
   t.ok((await run(watch.requestProgress())) >= revision);
@@ -161,11 +142,9 @@ t.test('reads, writes, backups and other watches do not wait for a sweep (S9)', 
   t.equal((await run(kv.count(prefix('a'), { revision: (revision - 1) as Revision }))).count, 300);
   const backup = await run(first.replica!.kv.openSnapshot({ serializable: false }));
   t.equal(backup.revision, revision + 1);
-  const position = first.engines.current.getSync(META_KEYS.sweeping);
-  t.ok(position, 'all of that during the sweep');
 });
 
-t.test('members that sweep agree with one that does not, through crashes (S2, S9)', async (t) => {
+t.test('members with one record for a delete agree with one that has many, through crashes (S2, S9)', async (t) => {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1_000 };
   const { cluster, simulator, first, kv, run, fill } = await setUp(t, 3, {
     retention,
@@ -198,18 +177,6 @@ t.test('members that sweep agree with one that does not, through crashes (S2, S9
   t.strictSame(states.slice(1), [states[0], states[0]]);
 });
 
-t.test('corruption that a sweep meets is recorded for the next start (S7)', async (t) => {
-  const { cluster, simulator, first, kv, run, fill } = await setUp(t, 3);
-  await fill(30);
-  await simulator.runFor(1_000);
-  first.engines.current.corrupt(utf8('\x10a125'), utf8('rotten value'));
-  cluster.mayRebuild = true;
-  await run(write(kv, deletion('a')));
-  await simulator.runFor(1_000);
-  t.match(cluster.failures.splice(0), [{ code: 'STORE_CORRUPT' }]);
-  t.ok(first.engines.current.getSync(utf8('\0damaged')));
-});
-
 t.test('a member knows its number of keys before it serves', async (t) => {
   const { cluster, first, fill } = await setUp(t, 1);
   await fill(20);
@@ -218,41 +185,22 @@ t.test('a member knows its number of keys before it serves', async (t) => {
   t.equal(first.replica!.figures().keys, 20);
 });
 
-/** Adds the copies that LevelDB would keep of deleted values, until a pass of 5 s has run. */
-function keepCopies({ engines, process }: SimMember, copies: { bytes: number }): void {
-  const engine = engines.current;
-  const sizeBytes = engine.sizeBytes.bind(engine);
-  engine.sizeBytes = async (range) => (await sizeBytes(range)) + (range ? 0 : copies.bytes);
-  const reclaim = engine.reclaim.bind(engine);
-  engine.reclaim = async (range, options) => {
-    await reclaim(range, options);
-    if (range.start[0] !== NAMESPACE.current) return;
-    await new Promise<void>((resolve) => process!.clock.after(5_000, resolve));
-    copies.bytes = 0;
-  };
-}
-
-t.test('the copies that deletes leave raise no alarm, also after a restart (S27)', async (t) => {
-  const { cluster, simulator, first, kv, run, fill } = await setUp(t, 1, { quotaBytes: 1e6 });
-  const copies = { bytes: 0 };
+t.test('a large delete raises no alarm, also after a restart (S27)', async (t) => {
+  const { cluster, simulator, first, kv, run, fill } = await setUp(t, 1, { ...SMALL, quotaBytes: 1e6 });
   const putsSucceed = async (seconds: number) => {
     for (let i = 0; i < seconds; i++) {
       await simulator.runFor(1_000);
       await run(write(kv, put('b')));
     }
   };
-  await fill(65, new Uint8Array(10_000));
-  await putsSucceed(2);
-  keepCopies(first, copies);
+  await fill(98, new Uint8Array(10_000));
   await run(write(kv, deletion('a')));
-  copies.bytes = 650_000;
   await t.resolves(putsSucceed(3));
   cluster.kill(first);
   await cluster.start(first);
-  keepCopies(first, copies);
   await t.resolves(putsSucceed(25));
   t.equal(first.replica!.kv.compactRevision(), 0, 'the history is kept');
-  await run(write(kv, put('c', new Uint8Array(400_000))));
+  await run(write(kv, put('c', new Uint8Array(950_000))));
   await t.rejects(putsSucceed(4), { code: 'STORE_NO_SPACE' }, 'puts still fill it');
 });
 
@@ -267,41 +215,3 @@ t.test(
     await t.rejects(run(write(kv, put('b'))), { code: 'STORE_NO_SPACE' });
   },
 );
-
-t.test('a full store keeps the last seconds of history while deletes go on (S27)', async (t) => {
-  const { simulator, first, kv, run, fill } = await setUp(t, 1, { quotaBytes: 50_000 });
-  await fill(20);
-  await run(write(kv, put('b', new Uint8Array(100_000))));
-  await simulator.runFor(3_000);
-  const lags: number[] = [];
-  for (const name of names(20)) {
-    const { revision } = await run(write(kv, deletion(name)));
-    await simulator.runFor(500);
-    lags.push(revision - first.replica!.kv.compactRevision());
-  }
-  t.ok(Math.min(...lags.slice(12)) >= 7 && Math.max(...lags.slice(12)) <= 13, lags.join());
-});
-
-t.test('writes resume before the sweep of a full store has finished (S27)', async (t) => {
-  const { simulator, first, kv, run } = await setUp(t, 1, { ...SMALL, quotaBytes: 150e6 });
-  // Each value stands for a hundred times its size.
-  const engine = first.engines.current;
-  const sizeBytes = engine.sizeBytes.bind(engine);
-  engine.sizeBytes = async (range) => 100 * (await sizeBytes(range));
-  for (let i = 0; i < 16; i++) {
-    await run(write(kv, ...names(100).map((name) => put(`${name}-${i}`, new Uint8Array(1_000)))));
-  }
-  await simulator.runFor(5_000);
-  await t.rejects(run(write(kv, put('b'))), { code: 'STORE_NO_SPACE' });
-  const iterate = engine.iterate.bind(engine);
-  engine.iterate = (range, options) => {
-    const iterator = iterate(range, options);
-    if (options?.snapshot !== undefined || options?.keysOnly === true) return iterator;
-    const pause = () => new Promise<void>((resolve) => first.process!.clock.after(20, resolve));
-    return { ...iterator, next: (count) => pause().then(() => iterator.next(count)) };
-  };
-  await run(write(kv, deletion('a')));
-  await simulator.runFor(7_000);
-  await t.resolves(run(write(kv, put('b'))));
-  t.ok(engine.getSync(META_KEYS.sweeping), 'it still sweeps');
-});

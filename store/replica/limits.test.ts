@@ -131,7 +131,7 @@ t.test('keys are counted as members would read them: at each revision', async (t
     ranges: { count, walk },
     revision: () => 8,
     compactRevision: () => 2,
-    schema: () => 3,
+    index: { largestBytes: MIB },
   };
   const check = (txn: Txn) => requireBoundedTxn(txn, state as never);
   const at = (revision: number): Operation => ({
@@ -251,12 +251,13 @@ function storeOf(count: number, bytes = 0): ReplicatedStore {
         alarms: () => [],
         revision: () => 1,
         compactRevision: () => 0,
-        schema: () => 3,
-        counter: { isBuilt: true },
+        index: {
+          largestBytes: MIB,
+          find: (key: Uint8Array) => ({ bytes: pairs[key[0]!]!.value.length + 65 }),
+        },
         ranges: {
           count: () => Promise.resolve({ revision: NONE, count }),
           pause: () => Promise.resolve(),
-          get: (key: Uint8Array) => Promise.resolve({ keyValue: pairs[key[0]!] }),
           walk: (_range: unknown, _at: unknown, take: (pair: unknown) => boolean) =>
             Promise.resolve(pairs.every(take)),
         },

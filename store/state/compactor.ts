@@ -27,8 +27,6 @@ export interface CompactorOptions {
 
 /** Removes old records. Its owner must not run it concurrently with an apply. */
 export class Compactor {
-  /** The size of the records that it has removed. */
-  removedBytes = 0;
   /** The changes applied since the last slice, which size the next. The owner adds to it. */
   changesSinceSlice = 0;
   readonly #options: CompactorOptions;
@@ -66,9 +64,7 @@ export class Compactor {
     await faults('compactBeforeBatch');
     await batch.write();
     this.#touchedBelow = touchedBelow;
-    const before = history.removedBytes;
     history.shift(count);
-    this.removedBytes += history.removedBytes - before;
   }
 
   #nextSlice(): number {

@@ -6,11 +6,8 @@ import {
   type KvEngine,
   type ReclaimOptions,
 } from '../engine';
-import { NAMESPACE, namespaceBounds } from '../mvcc';
+import { changeBounds, NAMESPACE, namespaceBounds } from '../mvcc';
 import type { Flusher } from './flusher';
-
-/** The namespaces that hold keys and values. */
-const RECLAIMED = [NAMESPACE.change, NAMESPACE.index];
 
 /**
  * `rewrite` also rewrites the tables of LevelDB's lowest level. It leaves those alone unless a
@@ -18,7 +15,10 @@ const RECLAIMED = [NAMESPACE.change, NAMESPACE.index];
  */
 export type ReclaimMode = 'reclaim' | 'rewrite';
 
-type PassOptions = Pick<ReclaimOptions, 'isForced' | 'pause'>;
+interface PassOptions extends Pick<ReclaimOptions, 'isForced' | 'pause'> {
+  /** No record of this revision or a later one is removed, so a `reclaim` leaves those alone. */
+  readonly below?: number;
+}
 
 /** The parts of a state that it works on. */
 export interface ReclaimerOptions {
@@ -36,15 +36,7 @@ export class Reclaimer {
     this.#options = options;
   }
 
-  /**
-   * Requests a flush: only at a flush or merge does LevelDB delete files that a reader had pinned.
-   */
-  freeUnpinned(): void {
-    // A failure stays in the queue or the flusher, and so fails a later apply.
-    this.deleteUnpinned().catch(() => undefined);
-  }
-
-  /** Like {@link freeUnpinned}, and resolves after that flush. */
+  /** Flushes: only at a flush or merge does LevelDB delete files that a reader had pinned. */
   deleteUnpinned(): Promise<void> {
     return this.#options.flusher.request(this.#flushUnpinned);
   }
@@ -78,10 +70,11 @@ export class Reclaimer {
    * Reclaims all values and their history. Resolves with false if the state closes first, or if a
    * merge of a `rewrite` has failed. Fails with `STORE_NO_SPACE` at a piece that does not fit.
    */
-  async pass(mode: ReclaimMode, options: PassOptions = {}): Promise<boolean> {
+  async pass(mode: ReclaimMode, { below, ...options }: PassOptions = {}): Promise<boolean> {
     const { engine, isClosed } = this.#options;
     const { location } = engine;
-    for (const namespace of RECLAIMED) await this.run(namespaceBounds(namespace), mode, options);
+    const changes = changeBounds(0, mode === 'reclaim' ? below : undefined);
+    for (const range of [changes, namespaceBounds(NAMESPACE.index)]) await this.run(range, mode, options);
     if (mode === 'reclaim') return !isClosed();
     // LevelDB reports a failed merge only at the next write, which then moves the engine (S66).
     await this.deleteUnpinned();

@@ -27,6 +27,8 @@ export interface RemovalOptions {
 
 /** The removal of one state's records. */
 export class Removal {
+  /** The owner sets it while the state is nearly full. Nothing then waits for the stored index. */
+  isUrgent = false;
   readonly #options: RemovalOptions;
   /** Whether the index may have deleted keys whose history is gone. */
   #mayPrune: boolean;
@@ -47,9 +49,8 @@ export class Removal {
     if (history.firstEnd < indexStore.neededRevision) return true;
     if (indexStore.isStoring) return false;
     const waitingBytes = history.bytesFrom(0) - history.bytesFrom(this.#target);
-    return (
-      waitingBytes >= indexStore.storedBytes || retainer.passes.wanted !== undefined || isFull()
-    );
+    if (waitingBytes >= indexStore.storedBytes) return true;
+    return this.isUrgent || retainer.passes.wanted !== undefined || isFull();
   }
 
   /** The size of the compacted records that only readers keep from being removed. */

@@ -46,6 +46,11 @@ t.test('each alarm is one sentence, by the name of its member', (t) => {
     /state hashes differ/,
   ]);
   t.same(alarmLines([answer('r1', one, []), unreachable]), []);
+  const full = answer('r2', two, alarms.slice(0, 1));
+  const status = { ...(full.reachable && full.status), indexCause: 'its index is large' };
+  t.match(alarmLines([{ ...full, status } as typeof full]), [
+    /^ALARM: NOSPACE: r2 is short of memory: its index is large; delete keys/,
+  ]);
   t.end();
 });
 

@@ -3,7 +3,7 @@
  * incompressible values. It checks their memory, and prints the time and the peak of each step.
  */
 import { randomBytes, randomInt } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Test } from 'tap';
@@ -122,12 +122,18 @@ export class FullCluster {
   }
 
   reclaimed(): Promise<void> {
-    return this.until('the space is back', async () => {
-      const statuses = await this.store.endpointStatus();
-      return statuses.every(
-        (each) => each.reachable && each.status.databaseBytes < EMPTY_BYTES_MAX,
-      );
+    return this.until('the space is back', () => {
+      const sizes = this.processes.replicas().map(({ name }) => this.#stateBytes(name));
+      return Promise.resolve(sizes.every((bytes) => bytes < EMPTY_BYTES_MAX));
     });
+  }
+
+  /** The size of a replica's files, which its status does not show. */
+  #stateBytes(name: string): number {
+    const directory = join(this.processes.dataDir, name, 'state');
+    return readdirSync(directory, { recursive: true, encoding: 'utf8' })
+      .map((path) => statSync(join(directory, path), { throwIfNoEntry: false })?.size ?? 0)
+      .reduce((sum, bytes) => sum + bytes, 0);
   }
 
   /** A replica logs a stalled event loop, a slow disk and each change of the leader. */

@@ -8,7 +8,7 @@ import { FullCluster, noise, skip, STEP_MS, VALUE_BYTES } from './full-cluster';
 t.setTimeout(2 * STEP_MS);
 
 t.test('large transactions, revocations and compactions raise no alarm', { skip }, async (t) => {
-  // On a slow disk, the revocation's sweep outlasts the default history, which the watch needs.
+  // On a slow disk, the watch's reading outlasts the default history.
   const full = await FullCluster.start(t, ['--auto-compaction-retention=1h']);
   const { store } = full;
   const { leaseId } = await store.grantLease(3_600);

@@ -30,7 +30,7 @@ t.test('a full store is copied, saved, and emptied by a prefix delete', { skip }
   await full.undisturbed(async () => {
     const { deleted } = await full.capped('delete', () => store.delete({ prefix: '/big/' }));
     t.equal(deleted, keys);
-    await full.capped('backup during the sweep', () => admin('snapshot', 'save', file));
+    await full.capped('backup after the delete', () => admin('snapshot', 'save', file));
     await full.capped('until writes resume', () => full.writable());
     await full.capped('until the space is back', () => full.reclaimed());
   });

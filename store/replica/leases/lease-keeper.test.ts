@@ -6,7 +6,6 @@ import type { Command, CommandBody } from '../../command';
 import type { Revision } from '../../kv';
 import type { Lease } from '../../lease';
 import { ScriptedProposer } from '../../test-support/scripted-proposer';
-import { DEFAULT_TUNING } from '../../tuning';
 import type { ServedState } from '../replica-state';
 import { LeaseKeeper } from './lease-keeper';
 
@@ -30,9 +29,6 @@ function newLeader(...initial: readonly Lease[]) {
     leases: () => leases.values(),
     lease: (id: string) => leases.get(id),
     attachedKeys: () => Promise.resolve([]),
-    sweeper: { count: 0 },
-    reclaimer: { lastingSpareBytes: () => Promise.resolve(Infinity) },
-    tuning: DEFAULT_TUNING,
   };
   const keeper = new LeaseKeeper({
     clock,

@@ -20,7 +20,7 @@ export interface CheckOptions {
 
 /** 2 GiB take 9 minutes at least: their files are read, and then the records. */
 const SCRUB_BYTES_PER_SECOND = 8 * 1024 * 1024;
-/** A minimum rate, because a scrub holds a snapshot that pins all data deleted meanwhile. */
+/** A minimum rate, because no history that is compacted during a scrub is removed. */
 const SCRUB_BYTES_PER_SECOND_MIN = 4 * 1024 * 1024;
 /** The ratio of pause to work, which bounds CPU use where small records are expensive. */
 const PAUSES_PER_WORK = 24;
@@ -53,7 +53,6 @@ export function damageSearchJob(options: CheckOptions, isDamaged: () => boolean)
 export function scrubJob(options: CheckOptions): Job {
   const { state, clock, logger, onWhole } = options;
   return {
-    pinsRemoved: () => state.current.checks.pinsRemoved,
     step: async ({ pause, signal }) => {
       const startMs = clock.monotonicMs();
       let pieceStartMs = startMs;
@@ -80,7 +79,6 @@ export function receivedCheckJob(options: CheckOptions): Job {
   const { state, clock, logger } = options;
   return {
     isDue: () => state.current.checks.received.isDue,
-    pinsRemoved: () => state.current.checks.pinsRemoved,
     step: async ({ pause }) => {
       const { received } = state.current.checks;
       // A request for the state may have finished the check.

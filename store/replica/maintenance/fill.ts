@@ -22,6 +22,8 @@ export interface Sizes {
 
 /** The alarm clears below this share of the capacity, so that it does not flap. */
 export const ROOM = 0.9;
+/** Beyond this share, compacted history gives way. */
+export const FILLED = 0.8;
 /** A little below {@link ROOM}, since compression and the index's pages are estimated. */
 const AIM = 0.88;
 
@@ -90,7 +92,8 @@ export class Fill {
     const { index } = this.sizes;
     const { history } = index;
     const excessBytes = this.indexBytes - share * this.#capacity.indexBytes;
-    if (excessBytes <= 0) return 0;
+    // Keys that are about to be forgotten would distort the estimate.
+    if (excessBytes <= 0 || index.hasPrunable) return 0;
     const pastBytes = HISTORY_ENTRY_BYTES * history.length + index.deletedKeysBytes();
     if (excessBytes > pastBytes || history.length === 0) return undefined;
     // A deleted key goes with its last version. Those are taken to be spread evenly.

@@ -5,7 +5,7 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
-import { currentKey, revisionBounds, NAMESPACE } from '../../mvcc';
+import { changeKey } from '../../mvcc';
 import type { ReplicaConfig } from '../replica-options';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { readWatch } from '../../test-support/watch-reader';
@@ -192,7 +192,7 @@ t.test('a single member with a corrupt table serves only serializable reads (S7)
 });
 
 t.test('corruption in unread data is found, and ends the member (S7)', async (t) => {
-  for (const lost of ['key', 'revision'] as const) {
+  for (const lost of ['middle', 'last'] as const) {
     const cluster = new SimReplicas(`scrubber ${lost}`, 3);
     cluster.mayRebuild = true;
     const { simulator } = cluster;
@@ -205,10 +205,9 @@ t.test('corruption in unread data is found, and ends the member (S7)', async (t)
     const rotten = cluster.members.find((member) => member !== leader)!;
     await simulator.runFor(500); // The overlay drains.
     // Like a corrupt LevelDB block: the record is missing, without an error.
-    const { start } = revisionBounds(NAMESPACE.revisionLog, 3);
-    rotten.engines.current.corrupt(lost === 'key' ? currentKey(utf8('b')) : start, undefined);
+    rotten.engines.current.corrupt(changeKey(lost === 'last' ? 4 : 3, 0), undefined);
     await simulator.runFor(13_000);
-    const message = lost === 'key' ? /state hash mismatch/ : /is missing revision 3/;
+    const message = lost === 'last' ? /revision 4/ : /revision 3/;
     t.match(cluster.failures, [{ code: 'STORE_CORRUPT', message }]);
     cluster.kill(rotten);
     await cluster.start(rotten);

@@ -2,6 +2,7 @@
  * Ends a backup, scrub or transfer that keeps a member from recovering (S27, S78). Each pins its
  * revision, and the removal of compacted history stops at the oldest pin.
  */
+import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import { hasAlarm, type Alarms } from '../../alarm';
@@ -12,6 +13,11 @@ import type { Job } from './scheduler';
 
 /** How long a `defrag` waits. A backup that merely runs at the same time should not fail. */
 const ERASURE_WAIT_MS = 5 * 60_000;
+
+type Readers = Parameters<StateStore['exports']['overtake']>[1];
+
+const ALL_BUT_PEERS: Readers = ['scrub', 'client'];
+const ALL: Readers = [...ALL_BUT_PEERS, 'peer'];
 
 /** The dependencies of an {@link OvertakeJob}. */
 export interface OvertakeJobOptions {
@@ -35,7 +41,7 @@ export class OvertakeJob implements Job {
 
   async step(): Promise<void> {
     const state = this.#options.state.current;
-    if (heldBackBytes(state) === 0) {
+    if (state.removal.pinnedBytes === 0) {
       this.#erasureHeldMs = Infinity;
       return;
     }
@@ -52,8 +58,8 @@ export class OvertakeJob implements Job {
     }
     const nowMs = this.#options.clock.monotonicMs();
     this.#erasureHeldMs = Math.min(this.#erasureHeldMs, nowMs);
-    if (nowMs - this.#erasureHeldMs < ERASURE_WAIT_MS) return;
-    this.#end(state, 'it keeps a defrag from erasing');
+    const isOver = nowMs - this.#erasureHeldMs >= ERASURE_WAIT_MS;
+    this.#end(state, wanted.revision, isOver ? ALL : ['scrub'], 'it keeps a defrag from erasing');
   }
 
   /** A backup of a full store goes on unless its end would clear the alarm. */
@@ -61,30 +67,25 @@ export class OvertakeJob implements Job {
     const { memberId, alarms, meter } = this.#options;
     if (!hasAlarm(alarms(), 'noSpace', memberId)) return;
     const needed = (await meter.measure())?.revisionClearing() ?? 0;
-    if (needed <= state.index.history.firstEnd || needed > state.retainer.removableBelow) return;
-    this.#end(state, 'it keeps compacted history in a store that is full');
+    if (needed > state.retainer.removableBelow) return;
+    this.#end(state, needed, ALL, 'it keeps compacted history in a store that is full');
   }
 
   async #forDisk(state: StateStore): Promise<void> {
     const { reclaimer, tuning } = state;
     const spareBytes = await reclaimer.lastingSpareBytes();
-    const bytes = heldBackBytes(state);
+    const bytes = state.removal.pinnedBytes;
     if (spareBytes >= tuning.spareBytes) return;
     if (bytes <= Math.max(spareBytes, tuning.reclaim.spareBytes)) return;
     const cause = `it keeps ${bytes} bytes of compacted history on a disk that is nearly full`;
     // A peer that lacks the state matters more, as long as writes have their share.
-    this.#end(state, cause, spareBytes >= 0);
+    const readers = spareBytes >= 0 ? ALL_BUT_PEERS : ALL;
+    this.#end(state, state.retainer.removableBelow, readers, cause);
   }
 
-  #end(state: StateStore, cause: string, sparesPeers = false): void {
-    if (state.exports.closeAll(cause, { sparesPeers }) === 0) return;
+  #end(state: StateStore, revision: number, readers: Readers, cause: string): void {
+    if (state.exports.overtake(revision, readers, cause) === 0) return;
+    mark('reader overtaken');
     this.#options.logger.warn('ended a backup, scan or transfer', { cause });
   }
-}
-
-/** The history that would be removed but for a reader. */
-function heldBackBytes({ index: { history }, retainer, removal }: StateStore): number {
-  return removal.isHistoryDue
-    ? 0
-    : history.bytesFrom(0) - history.bytesFrom(retainer.removableBelow);
 }

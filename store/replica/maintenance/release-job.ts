@@ -5,6 +5,7 @@ import type { Logger } from '../../../base/ports/logger';
 import type { StateStore } from '../../state';
 import { revisionBy } from '../../timeline';
 import type { ServedState } from '../replica-state';
+import { FILLED } from './fill';
 import type { FillMeter } from './fill-meter';
 import type { Job } from './scheduler';
 
@@ -22,8 +23,6 @@ export interface ReleaseJobOptions {
 }
 
 const QUOTA_SHARE = 0.25;
-/** With the state's own data and index it stays within this share, well below the alarm. */
-const FILLED_SHARE = 0.8;
 /** The share of the disk's spare space beyond a reserve. */
 const FREE_SHARE = 0.25;
 const LOG_EVERY_MS = 60 * 60_000;
@@ -64,13 +63,13 @@ export class ReleaseJob implements Job {
     const free = await state.reclaimer.lastingSpareBytes();
     const fill = await meter.measure();
     if (fill === undefined || state !== this.#options.state.current) return 0;
-    const room = FILLED_SHARE * quotaBytes - fill.dataBytes;
+    const room = FILLED * quotaBytes - fill.dataBytes;
     const diskRoom = FREE_SHARE * (free - state.tuning.retained.reserveBytes);
     const bytesMax = Math.max(0, Math.min(QUOTA_SHARE * quotaBytes, room, diskRoom));
     const { history } = state.index;
     const compactRevision = state.compactRevision();
     const forBytes = history.revisionLeaving(history.bytesFrom(compactRevision) + bytesMax);
-    const firstKept = Math.max(forBytes, fill.indexRevision(FILLED_SHARE) ?? Infinity);
+    const firstKept = Math.max(forBytes, fill.indexRevision(FILLED) ?? Infinity);
     return firstKept >= compactRevision ? compactRevision : firstKept - 1;
   }
 

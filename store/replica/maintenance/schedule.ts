@@ -18,7 +18,7 @@ export type JobName =
   | 'receivedCheck'
   | 'scrub';
 
-/** When a job's step may start, and what it does to the steps of others. */
+/** When a job's step may start. */
 export interface JobRule {
   /** From falling due to the step. With 0 no timer is involved, since tests may fake them. */
   readonly delayMs: number;
@@ -30,15 +30,12 @@ export interface JobRule {
   readonly jitter?: number;
   /** The job does not start while one of these jobs is in a step. */
   readonly waitsFor?: readonly JobName[];
-  /** The jobs whose step is aborted when this one starts, if that step pins removed records. */
-  readonly aborts?: readonly JobName[];
   /** No other job starts in a corrupt state: a merge would spread the damage, and hide it (S7). */
   readonly runsWhenDamaged?: true;
 }
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
-const SCRUBS = ['receivedCheck', 'scrub'] as const;
 
 /** Highest priority first: jobs that are ready together start in this order. */
 export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
@@ -52,7 +49,7 @@ export const SCHEDULE: Readonly<Record<JobName, JobRule>> = {
   verification: { delayMs: 0, retryMs: SECOND_MS },
   compaction: { delayMs: 0 },
   reclaim: { delayMs: 0 },
-  erasure: { delayMs: 0, aborts: SCRUBS },
+  erasure: { delayMs: 0 },
   // Reading the whole state would slow the entries that follow a snapshot.
   backlog: { delayMs: 0 },
   storedIndex: { delayMs: 0, waitsFor: ['backlog'] },

@@ -14,16 +14,13 @@ const ROWS: Record<JobName, { ms: number; nextMs?: number; retryMs?: number; wai
     alarmCompaction: { ms: 1_000 },
     comparison: { ms: 1_000 },
     release: { ms: 1_000 },
-    tightDisk: { ms: 1_000, retryMs: 1_000 },
+    overtake: { ms: 1_000 },
     verification: { ms: 0, retryMs: 1_000 },
-    quotaReclaim: { ms: 0, waitsFor: 'wasteReclaim' },
-    sweepReclaim: { ms: 0 },
-    sweep: { ms: 0, waitsFor: 'sweepReclaim' },
-    compaction: { ms: 0, waitsFor: 'sweep' },
-    wasteReclaim: { ms: 0, waitsFor: 'quotaReclaim' },
+    compaction: { ms: 0 },
+    reclaim: { ms: 0 },
     erasure: { ms: 0 },
     backlog: { ms: 0 },
-    countIndex: { ms: 100, waitsFor: 'backlog' },
+    storedIndex: { ms: 0, waitsFor: 'backlog' },
     idleFlush: { ms: 1_000 },
     damageSearch: { ms: 0, retryMs: 5_000 },
     receivedCheck: { ms: 1_000, retryMs: 10_000, waitsFor: 'backlog' },
@@ -36,13 +33,11 @@ const ABORTED = storeError('STORE_STOPPED', 'aborted');
 /** A job whose steps last until the test ends them. */
 class Probe implements Job {
   isWanted = false;
-  isPinning = true;
   steps = 0;
   control!: StepControl;
   #settle: (error?: Error) => void = () => undefined;
 
   isDue = (): boolean => this.isWanted;
-  pinsRemoved = (): boolean => this.isPinning;
 
   step(control: StepControl): Promise<void> {
     this.steps += 1;
@@ -110,10 +105,6 @@ for (const name of NAMES) {
       const running = start(other);
       const job = start(name);
       t.equal(job.steps, other === waitsFor ? 0 : 1, `beside ${other}`);
-      const aborts =
-        (other === 'scrub' || other === 'receivedCheck') &&
-        (name === 'quotaReclaim' || name === 'sweepReclaim' || name === 'erasure');
-      t.equal(running.control.signal.aborted, aborts);
       running.isWanted = false;
       await running.end();
       t.equal(job.steps, 1);
@@ -140,40 +131,12 @@ for (const name of NAMES) {
 
 t.test('of two jobs that fall due together, the higher goes first (S65)', (t) => {
   const { jobs, want } = setUp();
-  want('wasteReclaim', 'sweep', 'sweepReclaim', 'quotaReclaim');
+  want('storedIndex', 'backlog');
   t.same(
     NAMES.filter((name) => jobs[name].steps > 0),
-    ['quotaReclaim', 'sweepReclaim'],
+    ['backlog'],
   );
   t.end();
-});
-
-t.test('a scrub that pins nothing is left alone (S65)', (t) => {
-  const { start, want } = setUp();
-  const scrub = start('scrub');
-  scrub.isPinning = false;
-  want('quotaReclaim', 'sweepReclaim');
-  t.notOk(scrub.control.signal.aborted);
-  t.end();
-});
-
-t.test("a sweep hurries a scrub's retry, and only the quota aborts that (S65)", async (t) => {
-  const { clock, start, nextMs } = setUp();
-  const scrub = start('scrub');
-  await scrub.end(ABORTED);
-  clock.advance(nextMs());
-  const pauseMs = async (): Promise<number> => {
-    const paused = scrub.control.pause(10);
-    const ms = nextMs();
-    clock.advance(ms);
-    await paused;
-    return ms;
-  };
-  t.equal(await pauseMs(), 10);
-  start('sweepReclaim');
-  t.equal(await pauseMs(), 0);
-  start('quotaReclaim');
-  await t.rejects(scrub.control.pause(0), { code: 'STORE_STOPPED' });
 });
 
 t.test('a stop leaves no timer, and nothing starts after it', async (t) => {
@@ -187,9 +150,8 @@ t.test('a stop leaves no timer, and nothing starts after it', async (t) => {
     NAMES.filter((name) => jobs[name].steps > 0),
     [
       'verification',
-      'quotaReclaim',
-      'sweepReclaim',
       'compaction',
+      'reclaim',
       'erasure',
       'backlog',
       'damageSearch',

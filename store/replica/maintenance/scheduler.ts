@@ -5,7 +5,6 @@
  *   idle ──due──> delayed ──timer──> ready ──nothing to wait for──> running ──> idle
  */
 import { hasCode } from '../../../base/error';
-import { mark } from '../../../base/mark';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
 import { storeError } from '../../errors';
@@ -14,7 +13,7 @@ import type { WorkBudget } from './work-budget';
 
 /** What a step gets from the scheduler. */
 export interface StepControl {
-  /** Aborted at a stop, and when the step must give way. */
+  /** Aborted at a stop. */
   readonly signal: AbortSignal;
   /**
    * Throttles the step. With the `bytes` that it has read since its last pause, it also yields to
@@ -29,8 +28,6 @@ export interface Job {
   isDue?(): boolean;
   /** A step that returns a promise lasts until that settles. */
   step(control: StepControl): unknown;
-  /** Whether its running step keeps the files of removed records on disk. */
-  pinsRemoved?(): boolean;
 }
 
 /** Some of a store's jobs. */
@@ -90,7 +87,6 @@ export class MaintenanceScheduler {
       if (slot.phase.kind !== 'ready') continue;
       if (rule.runsWhenDamaged !== true && this.#options.isDamaged?.() === true) continue;
       if (rule.waitsFor?.some((name) => this.#slots.get(name)?.phase.kind === 'running')) continue;
-      this.#makeWay(rule);
       void this.#run(slot, job);
     }
   }
@@ -114,15 +110,6 @@ export class MaintenanceScheduler {
       this.wake();
     };
     slot.phase = ms > 0 ? { kind: 'delayed', cancel: clock.after(ms, onTimer) } : { kind: 'ready' };
-  }
-
-  #makeWay({ aborts = [] }: JobRule): void {
-    for (const name of aborts) {
-      const other = this.#slots.get(name);
-      if (other?.phase.kind !== 'running' || other.job?.pinsRemoved?.() !== true) continue;
-      mark('scrub gave way');
-      other.phase.abort.abort();
-    }
   }
 
   async #run(slot: Slot, job: Job): Promise<void> {

@@ -1,150 +1,55 @@
-/** When a member below its quota rewrites its tables. */
-import { setImmediate } from 'node:timers/promises';
+/** When a member rewrites its tables. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { nullLogger } from '../../../base/ports/logger';
-import { SeededRandom } from '../../../base/ports/random';
-import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { KvEngine } from '../../engine';
 import type { EngineSet } from '../../engine/engine-set';
 import { storeError } from '../../errors';
+import type { Operation } from '../../kv';
 import { Reclaimer } from '../../state/reclaimer';
-import { Removal } from '../../state/removal';
 import { SimReplicas } from '../../test-support/sim-replicas';
-import { DEFAULT_TUNING } from '../../tuning';
-import type { AlarmKeeper } from './alarm-keeper';
 import { COPIES_REMAIN } from './erasure-job';
-import { MaintenanceScheduler } from './scheduler';
-import { SpaceKeeper } from './space-keeper';
 
-t.test('a state that only shrinks gets its space back, once', async (t) => {
-  const cluster = new SimReplicas('shrinking', 1, { historyKeptMs: 0 });
+/** A member with 100 values of 1,000 bytes, whose files keep their size until a pass. */
+async function withFiles(name: string, fileBytes: number) {
+  const cluster = new SimReplicas(name, 1, { historyKeptMs: 0, tuning: { wasteBytesMin: 20_000 } });
   const { simulator } = cluster;
   await cluster.startAll();
   const { kv } = cluster.client();
-  const engine = cluster.members[0]!.engines.current;
-  // Each value stands for 1,000 times its size, and the files keep their size until a pass.
-  const { prototype } = Removal;
-  const removedBytes = Reflect.get(prototype, 'removedBytes');
-  t.capture(prototype, 'removedBytes', function (this: Removal) {
-    return 1_000 * removedBytes.call(this);
-  });
-  engine.sizeBytes = () => Promise.resolve(100 * 1_000_000);
-  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
   const key = (i: number) => utf8(`k${String(i).padStart(3, '0')}`);
-  const remove = async (count: number): Promise<void> => {
-    const range = { start: key(0), end: key(count) };
-    const success = [{ kind: 'deleteRange', range, withPrevious: false }] as const;
-    await simulator.runUntilSettled(kv.txn({ compare: [], success, failure: [] }));
-    const { revision } = await simulator.runUntilSettled(kv.txn(touch));
+  const write = (...success: Operation[]) =>
+    simulator.runUntilSettled(kv.txn({ compare: [], success, failure: [] }));
+  const put = { kind: 'put', value: new Uint8Array(1_000), leaseId: NO_ID } as const;
+  const puts = Array.from({ length: 100 }, (_, i) => ({ ...put, key: key(i), withPrevious: false }));
+  await write(...puts);
+  cluster.members[0]!.engines.current.sizeBytes = () => Promise.resolve(fileBytes);
+  return async (count: number): Promise<void> => {
+    await write({ kind: 'deleteRange', range: { start: key(0), end: key(count) }, withPrevious: false });
+    const { revision } = await write(puts.at(-1)!);
     await simulator.runUntilSettled(kv.compact(revision));
     await simulator.runFor(3_000);
   };
-  const put = { kind: 'put', value: new Uint8Array(1_000), leaseId: NO_ID } as const;
-  const puts = Array.from({ length: 100 }, (_, i) => ({
-    ...put,
-    key: key(i),
-    withPrevious: false,
-  }));
-  const touch = { compare: [], success: puts.slice(-1), failure: [] };
-  await simulator.runUntilSettled(kv.txn({ ...touch, success: puts }));
-  await remove(30);
-  t.equal(passes().length, 0, 'not for a third');
-  // Deletes copy their values to the history.
-  engine.sizeBytes = () => Promise.resolve(140 * 1_000_000);
-  await remove(55);
-  t.equal(passes().length, 1);
-  await remove(80);
-  t.equal(passes().length, 0, 'the count starts again');
-  engine.sizeBytes = () => Promise.resolve(400 * 1_000_000);
-  await remove(81);
-  t.equal(passes().length, 0, 'not for growth by new data');
-  await remove(99);
-  t.equal(passes().length, 1, 'but once a tenth of that is removed');
-});
+}
 
-t.test('a state that was filled since its start is rewritten only for waste', async (t) => {
-  const MB = 1_000_000;
-  const clock = new ManualClock();
-  let diskBytes = 0;
-  let removedBytes = 0;
-  let passes = 0;
-  const state = {
-    current: {
-      tuning: DEFAULT_TUNING,
-      grownBytes: 0,
-      removal: { removedBytes: () => removedBytes },
-      retainer: {
-        size: { bytes: 0, hiddenBytes: () => Promise.resolve(0) },
-        passes: {},
-        reclaimed: () => undefined,
-      },
-      revision: () => 1,
-      sizeBytes: () => Promise.resolve(diskBytes),
-      compactor: { compactDone: 0 },
-      reclaimer: {
-        pass: (mode: string) => Promise.resolve((passes += mode === 'reclaim' ? 1 : NaN)),
-      },
-      sweeper: { nextRevision: Infinity, unsweptBytes: () => Promise.resolve(0) },
-    },
-  };
-  const keeper = new SpaceKeeper({
-    memberId: 'a',
-    clock,
-    logger: nullLogger,
-    quotaBytes: 10_000 * MB,
-    alarms: { alarms: [], set: () => undefined } as unknown as AlarmKeeper,
-    state: state as never,
-  });
-  const random = new SeededRandom('waste');
-  new MaintenanceScheduler({ clock, random, fail: (error) => t.error(error) }).add(keeper.jobs());
-  const passesAfter = async ({ put = 0, removed = 0, disk = 0 }) => {
-    state.current.grownBytes += put * MB;
-    removedBytes += removed * MB;
-    diskBytes = disk * MB;
-    state.current.compactor.compactDone += 1;
-    clock.advance(1_000);
-    await setImmediate();
-    return passes;
-  };
-  await passesAfter({});
-  t.equal(await passesAfter({ put: 1_000, removed: 1, disk: 1_000 }), 0, 'the first compaction');
-  t.equal(await passesAfter({ put: 300, removed: 300, disk: 1_200 }), 0, 'merges keep up');
-  t.equal(await passesAfter({ put: 100, removed: 100, disk: 1_600 }), 1, 'they do not');
-  await passesAfter({ disk: 1_000 });
-  t.equal(await passesAfter({ removed: 600, disk: 1_400 }), 2, 'most is deleted');
-  await passesAfter({ disk: 1 });
-  [state.current, removedBytes] = [{ ...state.current, grownBytes: 0 }, 0];
-  t.equal(await passesAfter({ put: 9, removed: 9, disk: 5_000 }), 2, 'a snapshot is no waste');
-  state.current.retainer.size.bytes = 4_000 * MB;
-  t.equal(await passesAfter({ disk: 9_000 }), 3, 'most is deleted and retained');
-  t.equal(await passesAfter({ disk: 5_000 }), 3, 'that counts once');
-  state.current.sweeper.nextRevision = 1;
-  t.equal(await passesAfter({ removed: 4_000, disk: 5_000 }), 3, 'a pass waits for a sweep');
-  Object.assign(state.current.sweeper, { obstacle: 'no room' });
-  t.equal(await passesAfter({ disk: 5_000 }), 4, 'unless that waits for space (S78)');
-});
-
-t.test('space that an earlier run did not reclaim is found by the first scrub', async (t) => {
-  const cluster = new SimReplicas('inherited', 1, { historyKeptMs: 0 });
-  const { simulator } = cluster;
-  await cluster.startAll();
-  const { kv } = cluster.client();
-  const engine = cluster.members[0]!.engines.current;
-  engine.sizeBytes = engine.checkFiles = () => Promise.resolve(100 * 1_000_000);
+t.test('a state that only shrinks gets its space back, once', async (t) => {
   const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
-  const key = utf8('k');
-  const value = utf8('v');
-  const success = [{ kind: 'put', key, value, leaseId: NO_ID, withPrevious: false }] as const;
-  const compactAndRun = async (ms: number): Promise<void> => {
-    const written = await simulator.runUntilSettled(kv.txn({ compare: [], success, failure: [] }));
-    await simulator.runUntilSettled(kv.compact(written.revision));
-    await simulator.runFor(ms);
-  };
-  await compactAndRun(20_000);
+  const removeUpTo = await withFiles('shrinking', 105_000);
+  await removeUpTo(30);
+  t.equal(passes().length, 0, 'not for a third');
+  await removeUpTo(55);
+  t.match(passes(), [{ args: ['reclaim', { below: 6 }] }], 'the newer records are left alone');
+  await removeUpTo(70);
+  t.equal(passes().length, 0, 'the count starts again');
+  await removeUpTo(85);
   t.equal(passes().length, 1);
-  await compactAndRun(20_000);
+});
+
+t.test('space that an earlier run did not reclaim is freed after the start', async (t) => {
+  const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
+  const removeUpTo = await withFiles('inherited', 1_000_000);
+  await removeUpTo(1);
+  t.equal(passes().length, 1);
+  await removeUpTo(2);
   t.equal(passes().length, 0, 'once');
 });
 

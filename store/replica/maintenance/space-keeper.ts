@@ -13,7 +13,7 @@ import type { ReclaimMode, StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
 import type { AlarmKeeper } from './alarm-keeper';
 import { ErasureJob, type ErasureOptions } from './erasure-job';
-import { ROOM, type Fill } from './fill';
+import { FILLED, ROOM, type Fill } from './fill';
 import type { FillMeter } from './fill-meter';
 import { isWasteful, threatensQuota } from './reclaim-rule';
 import type { Job, Jobs, StepControl } from './scheduler';
@@ -76,13 +76,14 @@ export class SpaceKeeper {
 
   async #look(signal: AbortSignal): Promise<void> {
     const { memberId, state, alarms, meter } = this.#options;
-    const { reclaimer, tuning } = state.current;
+    const { reclaimer, removal, tuning } = state.current;
     const isReclaimed = this.#pass === 'ended';
     const isDiskTight = (await reclaimer.lastingSpareBytes()) < tuning.spareBytes;
     const fill = await meter.measure();
     if (signal.aborted || fill === undefined) return;
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
     const isFull = fill.exceeds(isUp ? ROOM : 1);
+    removal.isUrgent = fill.exceeds(FILLED);
     this.#indexCause = fill.indexCause();
     if (isReclaimed) this.#pass = 'none';
     const mode = this.#pass === 'none' ? this.#duePass(fill, { isUp, isDiskTight }) : undefined;
@@ -124,7 +125,8 @@ export class SpaceKeeper {
     if (wanted) retainer.passes.wanted = undefined;
     // Under the alarm, clients wait for this very pass.
     const betweenPieces = isForced ? undefined : () => pause(0, Infinity);
-    const obstacle = await obstacleOf(reclaimer.pass(mode, { isForced, pause: betweenPieces }));
+    const options = { isForced, pause: betweenPieces, below: compactor.touchedBelow };
+    const obstacle = await obstacleOf(reclaimer.pass(mode, options));
     this.#pass = obstacle === undefined ? 'ended' : 'none';
     // A member that stops skips the pieces that would have to wait.
     if (signal.aborted || reclaimer !== state.current.reclaimer) return;
@@ -146,7 +148,7 @@ export class SpaceKeeper {
     }
     this.#retry = undefined;
     meter.reclaimed(removedBytes);
-    retainer.reclaimed();
+    retainer.passes.reclaimed();
     mark('pass over the files');
     if (wanted?.mode === 'rewrite') this.#erasure.rewritten(compactDone);
   }

@@ -5,13 +5,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { MemoryEngineSet, readAll } from '../../engine';
 import type { Revision } from '../../kv';
-import { CurrentRecordMaker, decodeCurrent, currentKey } from '../../mvcc';
+import { changeKey } from '../../mvcc';
+import { StateStore } from '../../state';
 import { CONF } from '../../state/test-support';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { StateComparison } from './state-comparison';
@@ -20,15 +21,22 @@ import { decodeSaidHashes, encodeSaidHashes } from './state-hash-codec';
 const HASH = '00112233445566778899aabbccddeeff';
 const key = utf8('a');
 
-/** Changes the value of `a` in the engine, checksum and all, as a bug of apply would. */
-async function changeBehindItsBack(member: SimMember, value: string): Promise<void> {
-  const engine = member.engines.current;
-  const engineKey = currentKey(key);
-  const { keyValue, modSub } = decodeCurrent('here', engineKey, engine.getSync(engineKey)!);
-  const changed = new CurrentRecordMaker().make({ ...keyValue, value: utf8(value) }, modSub);
-  const batch = engine.batch();
-  batch.put(changed.engineKey, changed.engineValue);
-  await batch.write();
+/** Applies another value to the next put, as a bug of apply would. */
+function misapply(t: Test, member: SimMember, value: string): void {
+  const { prototype } = StateStore;
+  const apply = Reflect.get(prototype, 'apply');
+  const { location } = member.engines.current;
+  let isDone = false;
+  t.capture(prototype, 'apply', function (this: StateStore, entries, confState) {
+    const changed = entries.map((entry) => {
+      const { command } = entry;
+      if (isDone || this.reclaimer.location !== location || command?.kind !== 'txn') return entry;
+      isDone = true;
+      const success = command.txn.success.map((put) => ({ ...put, value: utf8(value) }));
+      return { ...entry, command: { ...command, txn: { ...command.txn, success } } };
+    });
+    return apply.call(this, changed, confState);
+  });
 }
 
 /** Engines that hold what those of another member hold. */
@@ -67,7 +75,7 @@ async function start(seed: string): Promise<World> {
   await put('1');
   // A follower applies it when the leader next sends its commit index.
   const isThere = ({ engines }: SimMember): boolean =>
-    engines.current.getSync(currentKey(key)) !== undefined;
+    engines.current.getSync(changeKey(2, 0)) !== undefined;
   await cluster.simulator.runUntil('all have it', () => cluster.members.every(isThere), 2_000);
   return { cluster, leader, followers: cluster.members.filter((each) => each !== leader), put };
 }
@@ -76,7 +84,7 @@ t.test('a member whose state differs from the majority exits within 2 s (S52)', 
   for (const who of ['follower', 'leader'] as const) {
     const { cluster, leader, followers, put } = await start(`outvoted ${who}`);
     const wrong = who === 'leader' ? leader : followers[0]!;
-    await changeBehindItsBack(wrong, 'x');
+    misapply(t, wrong, 'x');
     t.match(await put('2'), { succeeded: true });
     const { simulator } = cluster;
     await simulator.runUntil('it is found', () => cluster.failures.length > 0, 2_000);
@@ -94,8 +102,8 @@ t.test('a member whose state differs from the majority exits within 2 s (S52)', 
 t.test('writes are rejected until a majority agrees on the state (S52)', async (t) => {
   const { cluster, followers, put } = await start('no majority');
   const [one, other] = followers as [SimMember, SimMember];
-  await changeBehindItsBack(one, 'x');
-  await changeBehindItsBack(other, 'y');
+  misapply(t, one, 'x');
+  misapply(t, other, 'y');
   t.match(await put('2'), { succeeded: true }, 'before it is seen');
   const { simulator } = cluster;
   await simulator.runFor(6_000);

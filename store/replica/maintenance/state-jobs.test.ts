@@ -1,13 +1,12 @@
 /** Goal: the jobs on one state, alone and together, under the real scheduler. */
 import t, { type Test } from 'tap';
-import { delay, type Clock } from '../../../base/ports/clock';
+import { delay } from '../../../base/ports/clock';
 import { nullLogger } from '../../../base/ports/logger';
 import { Simulator } from '../../../base/test-support/simulator';
-import type { CommandBody } from '../../command';
 import { storeError } from '../../errors';
 import type { StateStore } from '../../state';
-import { at, Bench, put, remove } from '../../state/test-support';
-import { tuningWith } from '../../tuning';
+import { Bench, put } from '../../state/test-support';
+import { DEFAULT_TUNING, tuningWith } from '../../tuning';
 import { scrubJob } from './check-jobs';
 import { MaintenanceScheduler } from './scheduler';
 import { backlogJob, idleFlushJob, stateJobs } from './state-jobs';
@@ -19,72 +18,27 @@ async function setUp(t: Test, onFailure?: (error: unknown) => void) {
   const { clock } = simulator.process('a');
   const fail = onFailure ?? ((error: unknown): void => void t.fail(String(error)));
   const scheduler = new MaintenanceScheduler({ clock, random: simulator.random, fail });
-  // Slices of 11 keys.
-  const batchLimits = { keysMax: 44, bytesMax: 8 * MIB };
+  const storedIndex = { ...DEFAULT_TUNING.storedIndex, replayedBytesMin: MIB };
   const bench = await Bench.open(undefined, {
-    tuning: tuningWith({ batchLimits }),
+    tuning: tuningWith({ storedIndex }),
     onApplied: () => scheduler.wake(),
   });
   const state = { current: bench.store };
   const scrubs = { whole: 0 };
   const onWhole = () => Promise.resolve(void (scrubs.whole += 1));
   const scrub = scrubJob({ state, clock, logger: nullLogger, onWhole, onCorruption: fail });
-  const fill = async (prefix: string, mib: number): Promise<void> => {
-    const value = new Uint8Array(MIB);
-    for (let i = 0; i < mib; i++)
-      await bench.apply({ ...put(`${prefix}${i}`, ''), value } as CommandBody);
-  };
-  return { simulator, clock, scheduler, bench, state, scrub, scrubs, fill };
+  return { simulator, clock, scheduler, bench, state, scrub, scrubs };
 }
 
-t.test('sweeps that reclaim space abort a scrub, but hurry its retry (S9)', async (t) => {
-  const { simulator, scheduler, bench, state, scrub, scrubs, fill } = await setUp(t);
-  const exports = t.capture(bench.store, 'export', bench.store.export.bind(bench.store));
-  scheduler.add({ ...stateJobs(state), scrub });
-  for (const whole of [0, 1]) {
-    await fill('k', 33);
-    while (exports().length === 0) await simulator.runFor(1_000);
-    await bench.apply(remove('k', 'l'));
-    // With its pauses, a scrub of 33 MiB takes 4 s.
-    await simulator.runFor(1_000);
-    t.equal(scrubs.whole, whole);
-    t.notOk(bench.store.checks.pinsRemoved);
-  }
-  t.ok(simulator.nowMs > 300_000 && simulator.nowMs < 400_000, 'the retry comes after minutes');
-});
-
-t.test('a sweep waits for its reclaim, unless someone waits for the sweep (S9)', async (t) => {
-  const { simulator, scheduler, bench, state, fill } = await setUp(t);
-  const { engine, store } = bench;
-  await fill('k', 66);
-  let endMerges = () => {};
-  const merges = new Promise<void>((resolve) => (endMerges = resolve));
-  const pieces = t.capture(engine, 'reclaim', () => merges);
+t.test('the index is stored when that is due (S76)', async (t) => {
+  const { simulator, scheduler, bench, state } = await setUp(t);
   scheduler.add(stateJobs(state));
-  await bench.apply(remove('k', 'l'));
+  await bench.apply(put('a', '1'));
   await simulator.runFor(1_000);
-  t.equal(pieces().length, 1);
-  t.ok(store.sweeper.isDue);
-  await store.sweeper.finish();
-  t.notOk(store.sweeper.isDue);
-  endMerges();
+  t.equal(bench.store.indexStore.storedBytes, 0);
+  await bench.apply(put('b', 'v'.repeat(MIB)));
   await simulator.runFor(1_000);
-  t.equal(pieces().length, 1, 'what it has passed meanwhile is reclaimed later');
-});
-
-t.test('compaction goes on while reclaims lag behind the sweeps of a watch (S65)', async (t) => {
-  const { simulator, scheduler, bench, state, fill } = await setUp(t);
-  const { engine, store } = bench;
-  await fill('k', 66);
-  const pieces = t.capture(engine, 'reclaim', () => new Promise<void>(() => {}));
-  scheduler.add(stateJobs(state));
-  await bench.apply(remove('k', 'l'));
-  await store.sweeper.finish();
-  await bench.apply(put('a', '1'), put('a', '2'));
-  await bench.apply({ kind: 'compact', revision: store.revision() });
-  await simulator.runFor(1_000);
-  t.equal(pieces().length, 1);
-  t.equal(store.compactor.compactDone, store.revision());
+  t.ok(bench.store.indexStore.storedBytes > 0);
 });
 
 t.test('a closed state has no work left, even in the middle of a compaction', async (t) => {
@@ -178,29 +132,6 @@ t.test('an idle state is flushed if that saves work at the next start', async (t
   await write(1, MIB);
   await simulator.runFor(10_000);
   t.equal(onDamage.calls.length, 1, 'corruption is reported once');
-});
-
-t.test('a start counts its keys without pauses, in slices that end early if slow', async (t) => {
-  const { simulator, scheduler, bench, state } = await setUp(t);
-  await bench.apply(...Array.from({ length: 3_000 }, (_, i) => put(`k${i}`, '')));
-  let nowMs = 0;
-  const clock = { monotonicMs: () => (nowMs += 5), wallMs: () => 0 } as Clock;
-  state.current = (await Bench.open(bench.engine, { clock })).store;
-  const { counter } = state.current;
-  await counter.readSlice();
-  // The first keys in order are `k0`, `k1`, `k10` and so on.
-  const plan = counter.plan({ start: new Uint8Array(0), end: Buffer.from('k1054\0') }, at(0));
-  t.equal(plan.same[0]?.counted, 64);
-  const iterate = bench.engine.iterate.bind(bench.engine);
-  const next = () => Promise.reject(storeError('STORE_OVERLOADED', 'Too many open files'));
-  bench.engine.iterate = () => ({ next, close: () => Promise.resolve() });
-  scheduler.add(stateJobs(state));
-  await simulator.runFor(150);
-  t.equal(counter.total, undefined, 'a lack of descriptors only postpones it');
-  bench.engine.iterate = iterate;
-  await simulator.runFor(100);
-  t.equal(counter.total, 3_000);
-  t.notOk(counter.isWanted);
 });
 
 t.test('after a snapshot, the check waits for the backlog, but not for long (S65)', async (t) => {

@@ -16,7 +16,6 @@ t.test('changes of address at the same time do not undo each other (S60)', async
     announcedNameOf: () => undefined,
     configuration: () => ({ voters: names, votersOutgoing: [] }),
     peerUrlsOf: (at: string) => (urlsIn(at).length > 0 ? urlsIn(at) : [`http://${at}`]),
-    schema: () => 4,
     catchUp: () => Promise.resolve(),
     submit: async ({ memberId, address }: { memberId: string; address: string }) => {
       await new Promise(setImmediate);

@@ -135,14 +135,15 @@ t.test('a change of a role has a fixed size limit (S25)', async (t) => {
   await t.rejects(grant(2 * 1024 * 1024), { code: 'STORE_TOO_LARGE' });
 });
 
-t.test('a small transaction is measured first only if values may be large', async (t) => {
-  const { a, run, restart, send } = await setUp(t, 'measured');
-  await restart(a, { limits: HIGHEST_LIMITS, quotaBytes: 1e9 });
-  const isBounded = async () => {
-    const { format } = await run(a.replica!.status());
-    return isAlwaysBounded(puts(20), { schema: () => format!.version });
-  };
-  t.equal(await isBounded(), true);
-  t.equal(await send(a, puts(1_025)), ACCEPTED);
-  t.equal(await isBounded(), false);
+t.test('a transaction is measured first only if its pairs may be too large', (t) => {
+  const isBounded = (txn: Txn, largestBytes: number) =>
+    isAlwaysBounded(txn, { index: { largestBytes } as never });
+  const mib = 1024 * 1024;
+  t.equal(isBounded(puts(128), 100_000), true);
+  t.equal(isBounded(puts(20), 3 * mib), true);
+  t.equal(isBounded(puts(20), 4 * mib), false);
+  const large = { ...puts(1).success[0], value: new Uint8Array(4 * mib) } as Txn['success'][0];
+  const nested = { kind: 'txn', txn: { ...puts(0), failure: [large] } } as const;
+  t.equal(isBounded({ ...puts(19), failure: [nested] }, 0), false, 'it may return its own put');
+  t.end();
 });

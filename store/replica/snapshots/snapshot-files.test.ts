@@ -12,8 +12,9 @@ import { MemoryEngineSet, OverlayEngineSet, readAll } from '../../engine';
 import { LevelEngineSet } from '../../engine/level/level-engine-set';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
-import { currentKey, META_KEYS, NAMESPACE, namespaceBounds } from '../../mvcc';
+import { META_KEYS, NAMESPACE, namespaceBounds } from '../../mvcc';
 import { SnapshotCheck } from '../../state';
+import { recordKeyOf } from '../../test-support/record-key';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import {
   ALL,
@@ -53,7 +54,7 @@ async function recordsOf({ state }: SnapshotMember): Promise<string[]> {
   return records;
 }
 
-t.test('LevelDB is sent at each step of a sweep and a compaction, which then go on', async (t) => {
+t.test('LevelDB is sent at each step of a compaction, which then goes on', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'keelson-snapshot-files-'));
   t.teardown(() => rmSync(root, { recursive: true, force: true }));
   const open = async (name: string, keysMax: number): Promise<SnapshotMember> => {
@@ -69,14 +70,12 @@ t.test('LevelDB is sent at each step of a sweep and a compaction, which then go 
   const source = await open('source', 40);
   await source.apply(...Array.from({ length: 45 }, (_, i) => put(`key ${i}`, 'old')));
   await source.state.current.flush();
-  await source.apply(DELETE_ALL, put('key 7', 'new'), { kind: 'compact', revision: 9 as Revision });
-  t.equal(source.state.current.sweeper.count, 1);
+  await source.apply(DELETE_ALL, put('key 7', 'new'), { kind: 'compact', revision: 19 as Revision });
   const receivers: SnapshotMember[] = [];
   for (let isMore = true; isMore; isMore = await source.state.current.compactSlice(3)) {
     const away = await open(`away ${receivers.length}`, 8);
     receivers.push(away);
     await away.install(await source.send(away, 10_000));
-    t.equal(away.state.current.sweeper.count, source.state.current.sweeper.count);
     t.equal(await hashOf(away), await hashOf(source));
     await away.state.current.checks.received.run(noPause);
     while (await away.state.current.compactSlice());
@@ -96,7 +95,7 @@ t.test("the receiver keeps no record of the sender's engine", async (t) => {
   await source.apply({ kind: 'compact', revision: 150 as Revision });
   await source.state.current.retainer.erase();
   source.state.current.retainer.passes.wanted = undefined;
-  source.state.current.retainer.reclaimed();
+  source.state.current.retainer.passes.reclaimed();
   const unknown = Uint8Array.of(NAMESPACE.meta, ...utf8('of a later release'));
   source.engines.current.corrupt(unknown, utf8('value'));
   t.ok(source.engines.current.getSync(META_KEYS.retention));
@@ -175,11 +174,11 @@ t.test('a defrag releases the files, and none are sent until it has ended', asyn
   await retainer.erase();
   t.equal(source.engines.count, 1);
   await t.rejects(snapshot.next(100), /being defragmented/);
-  retainer.reclaimed();
+  retainer.passes.reclaimed();
   t.notOk(await sendsFiles(source), 'an earlier pass has ended');
   retainer.passes.wanted = undefined;
   t.notOk(await sendsFiles(source), 'its pass runs');
-  retainer.reclaimed();
+  retainer.passes.reclaimed();
   t.ok(await sendsFiles(source));
 });
 
@@ -207,7 +206,7 @@ t.test('a request for an unchecked state finishes the check first (S75)', async 
 
 t.test('a state that fails its check is sent to no one, also after a restart (S75)', async (t) => {
   const { source, away } = await snapshotWorld('lost key', 150, FILES);
-  source.engines.current.corrupt(currentKey(utf8('a')), undefined);
+  source.engines.current.corrupt(await recordKeyOf(source.engines.current, 'a'), undefined);
   await away.install(await source.send(away));
   const restarted = await SnapshotMember.open(away.engines.killed());
   for (const [name, request] of Object.entries(REQUESTS)) {
@@ -285,7 +284,7 @@ t.test('a sole voter with a damaged record stops sending, and both name the bloc
   founder.onWarn = member.onWarn = (message, fields) =>
     void causes.push(`${message}: ${String(fields?.['cause'])}`);
   await simulator.runFor(500);
-  founder.engines.current.corrupt(currentKey(utf8('key 30')), utf8('damaged'));
+  founder.engines.current.corrupt(await recordKeyOf(founder.engines.current, 'key 30'), utf8('damaged'));
   founder.engines.current.hasBadBlock = true;
   await cluster.start(member);
   await simulator.runFor(8_000);
@@ -339,7 +338,7 @@ t.test('a lost receiver pins no files, and then gets them again (S74)', async (t
 
 t.test('a learner whose check fails stops, and is rebuilt from records (S7, S75)', async (t) => {
   const { cluster, simulator, founder, member, until } = await growing(t);
-  const key = currentKey(utf8('key 7'));
+  const key = await recordKeyOf(founder.engines.current, 'key 7');
   const value = founder.engines.current.getSync(key);
   founder.engines.current.corrupt(key, undefined);
   await cluster.start(member);

@@ -22,7 +22,6 @@ import { eventsRevisionOf } from '../read/read-view';
 import { readableSince, withStep } from './grant-revisions';
 import { HistoryTimes, type HistoryBounds } from './history-times';
 import type { OpenedRetained } from './open-retained';
-import { RetainedSize } from './retained-size';
 import { withSample } from './untimed';
 import { WantedPasses } from './wanted-passes';
 
@@ -45,7 +44,6 @@ export interface RetainerOptions {
 
 /** Decides how far one state's history is retained, and stores that. */
 export class Retainer {
-  readonly size: RetainedSize;
   readonly passes = new WantedPasses();
   /** A restore has brought no earlier revision with all its events and previous values. */
   readonly wholeRevision: Revision;
@@ -70,11 +68,6 @@ export class Retainer {
     this.#hasUnsavedGrants = stored.auth.revision > EMPTY_AUTH_TABLE.revision;
     this.#untimed = stored.untimed;
     this.#times = new HistoryTimes(options.clock, stored.timeline, options.index);
-    this.size = new RetainedSize({
-      index: options.index,
-      removableBelow: () => this.removableBelow,
-      compactRevision: () => options.applied().compactRevision,
-    });
   }
 
   /** The oldest revision at which the keys can be read. */
@@ -140,7 +133,6 @@ export class Retainer {
     const isUrgent = revision > this.retainedRevision && this.#retainsAny;
     if (isUrgent) mark('retained history released');
     if (isDue || isUrgent) await this.#saveInTurn(revision);
-    this.size.notePeak();
   }
 
   /** Releases all compacted history for good, and has the files rewritten without it. */
@@ -156,12 +148,6 @@ export class Retainer {
     if (this.#options.clock === undefined) return;
     this.timeline();
     if (this.#times.hasUnsaved) await this.#save(0);
-  }
-
-  /** Called when a pass has dropped from the files what was removed. */
-  reclaimed(): void {
-    this.passes.reclaimed();
-    this.size.reclaimed();
   }
 
   async #saveInTurn(revision: number, options?: EngineWriteOptions): Promise<void> {

@@ -19,11 +19,13 @@ export interface OpenExportsOptions extends ScanSource {
   readonly published: Readonly<Record<'keysHash' | 'sessionsHash', Hash128>>;
 }
 
+/** Who reads an export. */
+export type ExportReader = 'client' | 'peer' | 'scrub';
+
 /** Starts exports, and knows which are open. */
 export class OpenExports {
   readonly #options: OpenExportsOptions;
-  /** With whether each is for a peer. */
-  readonly #open = new Map<StateExport, boolean>();
+  readonly #open = new Map<StateExport, ExportReader>();
 
   constructor(options: OpenExportsOptions) {
     this.#options = options;
@@ -44,13 +46,19 @@ export class OpenExports {
     const keysHash = published.keysHash.slice();
     const each = new StateExport({ source, view, tables, meta, keysHash, content, onClosed });
     each.estimatedBytes = index.liveBytes + index.history.bytesFrom(view.pinnedRevision);
-    this.#open.set(each, isForPeer);
+    this.#open.set(each, content === 'retained' ? 'scrub' : isForPeer ? 'peer' : 'client');
     return each;
   }
 
-  /** Returns how many it has closed. Their readers are told the `cause`. */
-  closeAll(cause?: string, { sparesPeers = false } = {}): number {
-    const closed = [...this.#open].filter(([, isForPeer]) => !(isForPeer && sparesPeers));
+  closeAll(): void {
+    for (const each of [...this.#open.keys()]) each.close();
+  }
+
+  /** Closes those of `readers` that keep history below `revision`, and returns how many. */
+  overtake(revision: number, readers: readonly ExportReader[], cause: string): number {
+    const closed = [...this.#open].filter(
+      ([{ view }, reader]) => view.pinnedRevision < revision && readers.includes(reader),
+    );
     for (const [each] of closed) each.close(cause);
     return closed.length;
   }

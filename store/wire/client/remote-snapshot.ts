@@ -24,7 +24,7 @@ export interface RemoteSnapshotOptions {
   readonly silenceMs: number;
 }
 
-/** A replica first reads what its sweeps have yet to remove (S9). Pings detect one that is dead. */
+/** A replica first finishes the check of a received state (S75). Pings detect one that is dead. */
 const HEADER_TIMEOUT_MS = 5 * 60_000;
 
 /** Starts a download. Fails with the replica's error, or with `STORE_UNREACHABLE`. */

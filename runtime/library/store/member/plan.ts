@@ -65,7 +65,6 @@ export const SOLE_ADDRESS = 'localhost:0';
 const SOLE_CONFIG = {
   // On a full disk, the spare segment must free more than the floor of `space/headroom.ts`.
   smallWal: { firstSegmentBytes: 384 * 1024, catchUpBytes: 64 * 1024 },
-  tuning: { countedBytesMax: 0 },
 };
 
 /** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */

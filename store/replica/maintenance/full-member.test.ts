@@ -1,0 +1,244 @@
+/**
+ * Goal: a member stays within its quota and its index's memory, and recovers by itself with as much
+ * history as fits, whatever a slow reader does (S27, S71, S78).
+ * Method: replicas on simulated time, with small limits.
+ */
+import { deepEqual } from 'node:assert';
+import t, { type Test } from 'tap';
+import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
+import type { KvEngine } from '../../engine';
+import type { Operation, Revision } from '../../kv';
+import { memoryBudget } from '../../memory-budget';
+import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
+import { DEFAULT_TUNING } from '../../tuning';
+import type { ReplicaConfig } from '../replica-options';
+
+const MIB = 1024 * 1024;
+const FULL = { code: 'STORE_NO_SPACE' };
+const QUOTA = { quotaBytes: 1_000_000 };
+/** About 1,500 keys. */
+const MEMORY = {
+  memory: { ...memoryBudget(), indexBytes: 200_000 },
+  tuning: { index: { ...DEFAULT_TUNING.index, chunkEntries: 32 } },
+};
+
+const put = (key: string, bytes = 0): Operation => {
+  const value = new Uint8Array(bytes);
+  return { kind: 'put', key: utf8(key), value, leaseId: NO_ID, withPrevious: false };
+};
+
+async function setUp(t: Test, size: number, config: Partial<ReplicaConfig>) {
+  const cluster = new SimReplicas(t.name, size, { historyKeptMs: 0, ...config });
+  await cluster.startAll();
+  t.teardown(() => deepEqual(cluster.failures, []));
+  const leader = await cluster.leader();
+  const run = <T>(promise: Promise<T>) => cluster.simulator.runUntilSettled(promise);
+  const wait = (seconds: number) => cluster.simulator.runFor(1_000 * seconds);
+  const own = () => leader.replica!.kv;
+  const write = (...success: Operation[]) => run(own().txn({ compare: [], success, failure: [] }));
+  const warnings: unknown[] = [];
+  leader.onWarn = (message, fields) => void warnings.push([message, fields?.['cause']]);
+  /** Writes `count` revisions, each of `keys` keys under `prefix`. */
+  const fill = async (prefix: (n: number) => string, count: number, { keys = 1, bytes = 0 }) => {
+    for (let n = 0; n < count; n++) {
+      await write(...Array.from({ length: keys }, (_, i) => put(`${prefix(n)}/${i}`, bytes)));
+    }
+  };
+  const remove = (prefix: string) => {
+    const range = { start: utf8(prefix), end: prefixRangeEnd(utf8(prefix)) };
+    return write({ kind: 'deleteRange', range, withPrevious: false });
+  };
+  const compact = async () => run(own().compact((await write(put('tick'))).revision));
+  /** Begins a backup. Each call of the result reads one piece of it. */
+  const slowBackup = async () => {
+    const reading = await run(own().openSnapshot({ serializable: true }));
+    return () => run(reading.next());
+  };
+  return { cluster, leader, run, wait, own, write, fill, remove, compact, slowBackup, warnings };
+}
+
+/** Makes the files a quarter of the records, and keeps removed ones in them until a pass. */
+function compress({ engines }: SimMember): { passes: number } {
+  const engine: KvEngine = engines.current;
+  const sizeBytes = engine.sizeBytes.bind(engine);
+  const seen = { passes: 0 };
+  let bytes = 0;
+  let lastBytes = 0;
+  engine.sizeBytes = async () => {
+    const now = await sizeBytes();
+    bytes += Math.max(0, now - lastBytes);
+    lastBytes = now;
+    return bytes / 4;
+  };
+  engine.reclaim = async () => {
+    seen.passes += 1;
+    bytes = lastBytes = await sizeBytes();
+  };
+  return seen;
+}
+
+t.test('a full store keeps its history until compacting some of it helps', async (t) => {
+  const { wait, own, write, fill, remove, run } = await setUp(t, 3, QUOTA);
+  await fill(() => 'old', 2, { bytes: 10 });
+  await fill((n) => `k${100 + n}`, 101, { bytes: 10_000 });
+  await wait(20);
+  await t.rejects(write(put('a')), FULL);
+  t.equal(own().compactRevision(), 0, 'the live keys alone are too much');
+  const { revision } = await remove('k10');
+  await wait(20);
+  t.equal(own().compactRevision(), 0, 'they still are');
+  for (let n = 110; n < 130; n++) await remove(`k${n}`);
+  await wait(7);
+  await t.resolves(write(put('a')));
+  const { databaseBytes } = await run(own().status());
+  t.ok(databaseBytes > 860_000 && databaseBytes < 900_000, `${databaseBytes} bytes stay`);
+  t.ok(own().compactRevision() > revision && own().compactRevision() < revision + 10);
+});
+
+t.test('the last seconds of history stay, even if compacting them would help', async (t) => {
+  const { wait, own, write, fill, remove } = await setUp(t, 1, QUOTA);
+  await fill((n) => `k${n}`, 11, { bytes: 100_000 });
+  await wait(10);
+  await remove('k');
+  await wait(3.9);
+  t.equal(own().compactRevision(), 0);
+  await wait(3);
+  await t.resolves(write(put('a')));
+});
+
+t.test('a follower with a smaller quota clears its own alarm', async (t) => {
+  const { cluster, leader, wait, own, write, fill } = await setUp(t, 3, {});
+  const follower = cluster.members.find((each) => each !== leader)!;
+  await cluster.stop(follower);
+  await cluster.start(follower, QUOTA);
+  await fill(() => 'k', 105, { bytes: 10_000 });
+  await wait(10);
+  await t.resolves(write(put('a')));
+  t.ok(own().compactRevision() > 15 && own().compactRevision() < 25, 'by the oldest history');
+});
+
+t.test('compressed data counts by its files, and removed records do not fill it', async (t) => {
+  const { leader, run, wait, own, write, fill, remove, compact } = await setUp(t, 1, QUOTA);
+  const seen = compress(leader);
+  await fill((n) => `k${100 + n}`, 30, { bytes: 100_000 });
+  await wait(3);
+  t.ok((await run(own().status())).databaseBytes < 800_000);
+  for (let round = 0; round < 8; round++) {
+    await fill(() => 'k100', 3, { bytes: 100_000 });
+    await compact();
+    await wait(3);
+  }
+  t.ok(seen.passes > 0);
+  const compacted = own().compactRevision();
+  await fill((n) => `m${100 + n}`, 12, { bytes: 100_000 });
+  await wait(10);
+  await t.rejects(write(put('a')), FULL);
+  t.equal(own().compactRevision(), compacted);
+  for (let n = 100; n < 112; n++) await remove(`m${n}`);
+  await wait(10);
+  const { revision } = await write(put('a'));
+  t.ok(own().compactRevision() < revision - 2, 'the newest deletes stay');
+});
+
+t.test('an index that lacks memory raises the alarm, and names that cause', async (t) => {
+  const { cluster, leader, run, wait, own, write, fill, remove, warnings } = await setUp(t, 3, {});
+  const others = cluster.members.filter((each) => each !== leader);
+  await cluster.stop(leader);
+  await cluster.start(leader, MEMORY);
+  await cluster.leader();
+  await fill((n) => `k${10 + n}`, 20, { keys: 100 });
+  await wait(10);
+  const cause = /its index of 2000 keys needs \d+ bytes of a memory budget of 200000/;
+  await t.rejects(write(put('a')), { ...FULL, message: cause });
+  t.match(warnings.at(-1), ['raised an alarm', cause]);
+  t.match(await run(cluster.client([leader.address]).kv.status()), { indexCause: cause });
+  for (const { replica } of others) {
+    await t.rejects(run(replica!.kv.optimisticPut(utf8('a'), utf8(''), 0 as Revision)), FULL);
+  }
+  const before = leader.replica!.figures().indexBytes;
+  for (let n = 10; n < 28; n++) await remove(`k${n}`);
+  t.ok(leader.replica!.figures().indexBytes < before + 2_000, 'deletes have their room');
+  await wait(10);
+  const { revision } = await write(put('a'));
+  t.ok(own().compactRevision() < revision - 5, 'the newest deletes stay');
+  t.equal((await run(own().status())).indexCause, undefined);
+});
+
+t.test('long keys that are deleted clear the alarm of the index', async (t) => {
+  const { wait, write, fill, remove } = await setUp(t, 1, MEMORY);
+  await fill((n) => `k${n}${'-'.repeat(2_000)}`, 120, {});
+  await wait(3);
+  await t.rejects(write(put('a')), FULL);
+  await remove('k');
+  await wait(10);
+  await t.resolves(write(put('a')));
+});
+
+t.test('retained history gives way to the index before any alarm', async (t) => {
+  const config = { ...MEMORY, undeleteKeptMs: 3_600_000 };
+  const { run, wait, own, fill, compact, warnings } = await setUp(t, 1, config);
+  for (let round = 0; round < 20; round++) {
+    await fill(() => 'k', 5, { keys: 100 });
+    await compact();
+    await wait(2);
+  }
+  const { retainedRevision } = await run(own().retained.reach());
+  const retained = own().compactRevision() - retainedRevision;
+  t.ok(retained > 30 && retained < 50, `${retained} revisions stay`);
+  t.same(warnings, []);
+});
+
+t.test('a slow backup ends only if it alone keeps the store full', async (t) => {
+  for (const isIndex of [false, true]) {
+    const world = await setUp(t, 1, isIndex ? MEMORY : QUOTA);
+    const { wait, write, fill, remove, slowBackup } = world;
+    await fill((n) => `k${n}`, 20, { keys: 100, bytes: 600 });
+    const read = await slowBackup();
+    await wait(10);
+    await t.rejects(write(put('a')), FULL);
+    await t.resolves(read());
+    await remove('k');
+    await wait(10);
+    await t.resolves(write(put('a')));
+    if (isIndex) await t.rejects(read(), { code: 'STORE_STOPPED', message: /store that is full/ });
+    else await t.resolves(read());
+  }
+});
+
+t.test('a defrag waits five minutes for a slow backup', async (t) => {
+  const { leader, run, wait, own, fill, remove, compact, slowBackup } = await setUp(t, 1, {});
+  const lines: string[] = [];
+  leader.onInfo = (message) => void lines.push(message);
+  await fill((n) => `k${n}`, 20, { bytes: 100_000 });
+  const read = await slowBackup();
+  await remove('k');
+  await compact();
+  await run(own().retained.erase());
+  for (let seconds = 0; seconds < 290; seconds += 10) {
+    await wait(10);
+    await read();
+  }
+  t.notOk(lines.includes('defragmented'));
+  await wait(20);
+  await t.rejects(read(), { message: /keeps a defrag from erasing/ });
+  t.ok(lines.includes('defragmented'));
+});
+
+t.test('on a tight disk, leases expire on time, and removed records are freed', async (t) => {
+  const { leader, run, wait, own, compact } = await setUp(t, 1, { walSegmentBytes: 8 * MIB });
+  const engine: KvEngine = leader.engines.current;
+  const space = { spareBytes: () => Promise.resolve(0), jobsBytes: 0 };
+  const passes = t.capture(engine, 'reclaim', () => Promise.resolve());
+  Object.assign(engine, { space, sizeBytes: () => Promise.resolve(3 * MIB) });
+  const { leaseId } = await run(own().grantLease(2));
+  for (const key of ['a', 'b', 'c']) {
+    await run(own().optimisticPut(utf8(key), new Uint8Array(MIB), 0 as Revision, { leaseId }));
+  }
+  await wait(2.5);
+  t.equal(leader.replica!.figures().keys, 0);
+  t.equal(passes().length, 0);
+  await compact();
+  await wait(3);
+  t.ok(passes().length > 0);
+});
