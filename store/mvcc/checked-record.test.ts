@@ -5,7 +5,7 @@ import { NAMESPACE } from './keyspace';
 
 function decode<T>(read: (body: BodyReader) => T): T[] {
   const results: T[] = [];
-  const writer = new RecordWriter().key(NAMESPACE.sweep).body().reserve(8).varint(7);
+  const writer = new RecordWriter().key(NAMESPACE.index).body().reserve(8).varint(7);
   writer.putInto({
     put: (key, value) => results.push(decodeBody('here', key, value, read)),
     delete: () => undefined,

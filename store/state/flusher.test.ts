@@ -8,7 +8,7 @@ import { openLevelEngine } from '../engine/level/level-engine';
 import { LevelFiles } from '../engine/level/level-files';
 import { tuningWith } from '../tuning';
 import { StateStore } from './state-store';
-import { ALL, Bench, CLUSTER, put, remove, seeded } from './test-support';
+import { ALL, Bench, CLUSTER, put, seeded } from './test-support';
 
 t.test('writes go on however many flushes fall due during one merge (S4)', async (t) => {
   // As during a merge, LevelDB writes the table but keeps the caller's thread.
@@ -79,18 +79,11 @@ t.test('a background flush that waits for an earlier one lets applies pass', asy
   t.equal(bench.store.durableAppliedIndex(), bench.store.applied().index);
 });
 
-t.test('readers that close together share one flush', async (t) => {
-  const bench = await seeded();
-  const { engine, store } = bench;
+t.test('requests that wait together share one flush', async (t) => {
+  const { engine, store } = await seeded();
   const flushes = t.capture(engine, 'flush', engine.flush.bind(engine));
-  for (const value of ['1', '2']) {
-    await bench.apply(put('a', value));
-    const readers = Array.from({ length: 5 }, () => store.export());
-    await bench.apply(remove('a'));
-    await store.flush();
-    t.equal(flushes().length, 1);
-    for (const reader of readers) reader.close();
-    await setImmediate();
+  for (let round = 0; round < 2; round++) {
+    await Promise.all(Array.from({ length: 5 }, () => store.reclaimer.deleteUnpinned()));
     t.equal(flushes().length, 1);
   }
 });
@@ -105,7 +98,7 @@ t.test('flushes without a pause do not starve a background flush', async (t) => 
     while (!isDone && ++applies < 100) await bench.apply(put('a', '1'));
   };
   await Promise.all([write(), store.reclaimer.pass('reclaim').then(() => (isDone = true))]);
-  t.equal(pieces().length, 3);
+  t.equal(pieces().length, 2);
   t.ok(applies < 100, `after ${applies} applies`);
 });
 

@@ -3,8 +3,8 @@
  * compacted, in whatever slices, and across restarts. Method: random transactions on keys with NUL
  * bytes, compaction in random slices; after each step a range at a random readable revision and a
  * watch with previous values are compared with a model that keeps every state. What it must catch:
- * no history for versions older than the compact revision, and `<=` in place of `<` in either bound
- * of the compaction plan.
+ * no history for versions older than the compact revision, and `<=` in place of `<` in the bound
+ * of removal.
  */
 import t from 'tap';
 import { bytesId } from '../../base/encoding/bytes';
@@ -13,13 +13,14 @@ import { SeededRandom, type Random } from '../../base/ports/random';
 import type { CommandBody } from '../command';
 import { MemoryEngine, readAll } from '../engine';
 import type { KeyValue, Operation, Revision, WatchEvent } from '../kv';
-import { EMPTY_CONFIGURATION, NAMESPACE, namespaceBounds } from '../mvcc';
+import { changeBounds, EMPTY_CONFIGURATION } from '../mvcc';
+import { tuningWith } from '../tuning';
 import { StateStore, type StateEntry } from '.';
+import { ALL, CLUSTER, TINY } from './test-support';
 
 const SEEDS = 60;
 const TRANSACTIONS = 120;
 const KEYS = ['a', 'a\0', 'a\0\0', 'a\0\x01', 'a\0\xff', 'a\xff', 'b', '\0', '\x01', 'ab'];
-const ALL = { start: new Uint8Array(0), end: undefined };
 
 type ModelState = ReadonlyMap<string, KeyValue>;
 
@@ -107,7 +108,7 @@ class Run {
 
   async open(): Promise<StateStore> {
     const { engine } = this;
-    this.store = await StateStore.open({ engine, clusterId: '00000000000000c1' });
+    this.store = await StateStore.open({ engine, clusterId: CLUSTER, tuning: tuningWith(TINY) });
     return this.store;
   }
 
@@ -139,6 +140,7 @@ class Run {
     }
     if (random.below(3) === 0) await store.compactSlice(1 + random.below(4));
     if (random.below(20) === 0) await store.flush();
+    if (random.below(10) === 0) await store.indexStore.store();
   }
 
   /** Compares results at a random revision, and throws at the first difference. */
@@ -217,15 +219,11 @@ t.test('range at revision and watch with previous values equal a full history', 
 
 /** After compaction only what the window needs is left. */
 async function checkNothingIsLeft(run: Run): Promise<void> {
-  const count = async (namespace: number): Promise<number> =>
-    (await readAll(run.engine, namespaceBounds(namespace))).length;
-  let changes = 0;
-  let superseded = 0;
-  for (const [revision, events] of run.model.events) {
-    if (revision < run.compactRevision) continue;
-    changes += events.length;
-    superseded += events.filter(({ previous }) => previous !== undefined).length;
+  const { model, compactRevision } = run;
+  let records = model.states.get(compactRevision - 1)?.size ?? 0;
+  for (const [revision, events] of model.events) {
+    if (revision >= compactRevision) records += events.length;
   }
-  if ((await count(NAMESPACE.revisionLog)) !== changes) throw new Error('revision log');
-  if ((await count(NAMESPACE.history)) !== superseded) throw new Error('history');
+  const { length } = await readAll(run.engine, changeBounds(0));
+  if (length !== records) throw new Error(`${length} records instead of ${records}`);
 }

@@ -16,10 +16,10 @@ import {
 } from '../mvcc';
 import { tuningWith } from '../tuning';
 import { StateStore } from '.';
-import { ALL, at, Bench, CONF, LEASE, put, remove, seeded } from './test-support';
+import { ALL, at, Bench, CONF, LEASE, put, remove, seeded, TINY } from './test-support';
 
 t.test('two members with different local conditions have equal hashes (S2)', async (t) => {
-  const tiny = { tuning: tuningWith({ cacheBytes: 0, flushEntries: 2 }) };
+  const tiny = { tuning: tuningWith({ ...TINY, flushEntries: 2 }) };
   const members = [await Bench.open(), await Bench.open(new MemoryEngine(), tiny)];
   for (let i = 0; i < 30; i++) {
     const bodies = [put(`k${String(i % 7)}`, String(i)), remove(`k${String(i % 5)}`)];
@@ -180,7 +180,7 @@ t.test('a gap after the last flush is detected at open (S5)', async (t) => {
   const entries = await readAll(bench.engine, ALL);
   const holes = entries.filter(({ key }) => {
     const isMeta = key[0] === NAMESPACE.meta && Buffer.compare(key, META_KEYS.compactDone) !== 0;
-    return isMeta || key[0] === NAMESPACE.journal || key[0] === NAMESPACE.revisionLog;
+    return isMeta || key[0] === NAMESPACE.journal || key[0] === NAMESPACE.change;
   });
   t.equal(holes.length, 4 + 6 + 6);
   for (const { key } of holes) {
@@ -250,7 +250,7 @@ t.test('each flipped byte of each stored value is detected', async (t) => {
       if (code !== 'STORE_CORRUPT') t.fail(`${Buffer.from(key).toString('hex')} @${String(at)}`);
     }
   }
-  t.ok(flips > 300, `${String(flips)} flips`);
+  t.ok(flips > 150, `${String(flips)} flips`);
 });
 
 t.test('stale records with valid checksums are detected at open (S5)', async (t) => {

@@ -3,7 +3,7 @@ import t from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import type { CommandBody, CommandResult } from '../command';
 import { MemoryEngine, readAll } from '../engine';
-import { decodeMetaCounter, META_KEYS, NAMESPACE, namespaceBounds, SESSION_LIMITS } from '../mvcc';
+import { NAMESPACE, namespaceBounds, SESSION_LIMITS } from '../mvcc';
 import type { Session, WriteId } from '../write-id';
 import { StateImport, StateRestore, StateStore, type ExportContent } from '.';
 import { at, Bench, CLUSTER, LEASE, put } from './test-support';
@@ -41,10 +41,6 @@ function verdict(result: CommandResult | undefined): string {
 async function storedBytes({ engine }: Bench): Promise<number[]> {
   const records = await readAll(engine, namespaceBounds(NAMESPACE.session));
   return records.map(({ value }) => value.length);
-}
-
-function schemaOf({ engine }: Bench): number {
-  return decodeMetaCounter('test', META_KEYS.schema, engine.getSync(META_KEYS.schema)!);
 }
 
 async function copy(
@@ -178,14 +174,14 @@ t.test('the hash covers the table, however entries are batched or members restar
   t.not(whole.store.stateHash(), before);
 });
 
-t.test('a backup has no sessions, and the first layout (S57)', async (t) => {
+t.test('a backup has no sessions (S57)', async (t) => {
   const bench = await Bench.open();
   await bench.apply(put('a', '1'));
   const keysHash = bench.store.stateHash();
   await bench.one(write(await open(bench), 1));
-  t.equal(schemaOf(await copy(bench, 'whole', asMember)), 3);
+  t.equal((await storedBytes(await copy(bench, 'whole', asMember))).length, 1);
   const backup = await copy(bench, 'backup', asMember);
-  t.same([schemaOf(backup), backup.store.stateHash()], [1, keysHash]);
+  t.same([await storedBytes(backup), backup.store.stateHash()], [[], keysHash]);
   await t.rejects(copy(bench, 'whole', asNewCluster), { code: 'STORE_INVALID' });
 });
 

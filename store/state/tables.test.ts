@@ -1,11 +1,11 @@
 /** The alarms and members in the replicated state. */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { InvariantError } from '../../base/assert';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import { turnUntil } from '../../base/test-support/wait';
 import type { Alarm } from '../alarm';
 import type { CommandBody, CommandResult, OfferedMember } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
@@ -14,7 +14,7 @@ import type { Txn } from '../kv';
 import type { Configuration } from '../mvcc';
 import type { StateEntry } from './apply/batch-result';
 import { StateStore } from './state-store';
-import { at, Bench, CLUSTER, LEASE, put, remove, seeded } from './test-support';
+import { at, Bench, CLUSTER, LEASE, put, remove, seeded, settle } from './test-support';
 
 // Alarms are replicated state that apply enforces (S27), and survive restarts and snapshots.
 
@@ -108,37 +108,32 @@ t.test('alarms survive a restart, and are cleared when their member is removed',
   t.same(store.alarms(), [mine], 'nor does it come back');
 });
 
-t.test('LevelDB returns the space of a full store, whatever pinned it (S27)', async (t) => {
-  const emptied = async (name: string) => {
-    const engine = await openLevelEngine({ directory: `${t.testdirName}/${name}` });
+t.test('LevelDB returns the space of a full store once no reader needs it (S27)', async (t) => {
+  t.testdir();
+  for (const mode of ['reclaim', 'rewrite'] as const) {
+    const directory = `${t.testdirName}/${mode}`;
+    const engine = await openLevelEngine({ directory });
     const store = await StateStore.open({ engine, clusterId: CLUSTER });
     t.teardown(() => store.close().then(() => engine.close()));
     const bench = new Bench(engine, store);
     for (const key of 'abcdefgh') await bench.apply(put(key, randomBytes(50_000).toString('hex')));
+    const reader = store.export();
     await bench.apply(setAlarm({ kind: 'noSpace', memberId: A }), remove('a', 'z'));
     await bench.apply({ kind: 'compact', revision: store.revision() });
     await store.flush();
+    await settle(store);
     t.ok((await store.sizeBytes()) > 400_000);
-    const reader = store.export();
-    while (await store.compactSlice());
-    return { store, reader };
-  };
-  t.testdir();
-  const idle = await emptied('idle');
-  idle.reader.close();
-  await idle.store.reclaimer.pass('rewrite');
-  t.ok((await idle.store.sizeBytes()) < 10_000, 'the view kept for reads does not pin it');
-
-  const read = await emptied('read');
-  await read.store.reclaimer.pass('reclaim');
-  t.ok((await read.store.sizeBytes()) < 10_000, 'what a reader pins does not count');
-  const diskBytes = (): number =>
-    readdirSync(`${t.testdirName}/read`)
-      .map((name) => statSync(`${t.testdirName}/read/${name}`, { throwIfNoEntry: false }))
+    t.equal(store.usedBytes(), 0, 'what a reader pins does not count');
+    reader.close();
+    await setImmediate();
+    await settle(store);
+    await store.reclaimer.pass(mode);
+    t.ok((await store.sizeBytes()) < 10_000, mode);
+    const diskBytes = readdirSync(directory)
+      .map((name) => statSync(`${directory}/${name}`, { throwIfNoEntry: false }))
       .reduce((sum, stats) => sum + (stats?.size ?? 0), 0);
-  t.ok(diskBytes() > 400_000);
-  read.reader.close();
-  await turnUntil(() => diskBytes() <= 100_000);
+    t.ok(diskBytes < 100_000, `${diskBytes} bytes on the disk`);
+  }
 });
 
 t.test('applies and flushes go on during the merges of a reclaim (S27)', async (t) => {

@@ -1,10 +1,12 @@
 /** A state store on a memory engine with a counter of entries, for the tests of this folder. */
+import { deferred } from '../../base/async/deferred';
 import { utf8, fromUtf8, keyAfter } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { installNativeCrc32 } from '../../base/node/native-crc32';
 import type { CommandBody, CommandResult } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
 import type { Operation, Revision } from '../kv';
+import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { StateStoreOptions } from './state-options';
 import { StateStore } from './state-store';
 import type { BatchResult, StateEntry } from './apply/batch-result';
@@ -28,6 +30,19 @@ export const CONF = {
 export const ALL = { start: new Uint8Array(0), end: undefined };
 /** Casts a number to a revision. */
 export const at = (revision: number): Revision => revision as Revision;
+
+/** A list of `length` items. */
+export const times = <T>(length: number, make: (i: number) => T): T[] =>
+  Array.from({ length }, (_, i) => make(i));
+
+/** Thresholds at which a few keys fill several pages, chunks and parts. */
+export const TINY: Partial<StoreTuning> = {
+  index: { pageKeys: 4, pageKeyBytes: 64, chunkEntries: 4, deletedPerTurn: 6, prunedPages: 2 },
+  storedIndex: { ...DEFAULT_TUNING.storedIndex, partBytes: 1_000 },
+  rangeChunk: { records: 6, bytes: 200 },
+  lookups: { syncRecords: 2, applySyncRecords: 3, syncMs: 4, runRecords: 3, runGap: 3 },
+  changeChunk: { first: 2, records: 7 },
+};
 
 /** A store with a counter of entries. */
 export class Bench<Engine extends KvEngine = MemoryEngine> {
@@ -98,6 +113,23 @@ export const remove = (start: string, end?: string): CommandBody & Operation => 
   withPrevious: true,
 });
 
+/** A transaction without conditions. */
+export const txnOf = (success: readonly Operation[]): CommandBody => ({
+  kind: 'txn',
+  txn: { compare: [], success, failure: [] },
+});
+
+/** A compaction. */
+export const compact = (revision: number): CommandBody => ({
+  kind: 'compact',
+  revision: at(revision),
+});
+
+/** Removes all history that can be removed now. */
+export async function settle(store: StateStore): Promise<void> {
+  while (await store.compactSlice());
+}
+
 /** A store in which a was put twice and b once: revision 4. */
 export async function seeded(): Promise<Bench> {
   const bench = await Bench.open();
@@ -111,13 +143,23 @@ export class ReadCounter extends MemoryEngine {
   entries = 0;
   iterators = 0;
   lookups = 0;
+  #nextStall: Promise<void> | undefined;
+
+  /** The next scan or `getMany` returns nothing until the result is called. */
+  stallNextRead(): () => void {
+    const { promise, resolve } = deferred<undefined>();
+    this.#nextStall = promise;
+    return () => resolve(undefined);
+  }
 
   override iterate(...given: Parameters<KvEngine['iterate']>): ReturnType<KvEngine['iterate']> {
     const iterator = super.iterate(...given);
+    const stall = this.#takeStall();
     this.iterators += 1;
     return {
       close: () => iterator.close(),
       next: async (count) => {
+        if (stall) await stall;
         const chunk = await iterator.next(count);
         this.entries += chunk.length;
         return chunk;
@@ -132,6 +174,12 @@ export class ReadCounter extends MemoryEngine {
 
   override getMany(...given: Parameters<KvEngine['getMany']>): ReturnType<KvEngine['getMany']> {
     this.lookups += given[0].length;
-    return super.getMany(...given);
+    return this.#takeStall()?.then(() => super.getMany(...given)) ?? super.getMany(...given);
+  }
+
+  #takeStall(): Promise<void> | undefined {
+    const stall = this.#nextStall;
+    this.#nextStall = undefined;
+    return stall;
   }
 }

@@ -5,7 +5,6 @@ import { RealClock } from '../../../base/node';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { CommandBody } from '../../command';
 import { MemoryEngine, OverlayEngine } from '../../engine';
-import { tuningWith } from '../../tuning';
 import type { StateStoreOptions } from '../state-options';
 import { StateStore } from '../state-store';
 import { ALL, Bench, CLUSTER, CONF, put, remove } from '../test-support';
@@ -52,18 +51,6 @@ t.test('S6 a sole voter syncs a change of permissions before it responds', async
   t.equal((await Bench.open(base.crash(0))).store.applied().index, 2);
 });
 
-t.test('only a key that is overwritten often is cached', async (t) => {
-  const { bench, apply } = await open({ tuning: tuningWith({ cacheBytes: 100_000 }) });
-  const reads = t.capture(bench.engine, 'getSync', bench.engine.getSync.bind(bench.engine));
-  const value = 'x'.repeat(9_000);
-  for (let round = 0; round < 4; round++) {
-    reads();
-    for (let i = 0; i < 20; i++) await apply(put(`large${i}`, value));
-    await apply(put('small', '1'));
-  }
-  t.equal(reads().length, 20, 'the large values have not evicted the small one');
-});
-
 t.test('a listener may apply and flush, which follow its own batch', async (t) => {
   const seen: number[] = [];
   const started: unknown[] = [];
@@ -83,7 +70,7 @@ t.test('R92 small commands that read a large value let the event loop turn', asy
   const { apply } = await open();
   await apply(put('a', 'x'.repeat(400_000)));
   const range = { key: utf8('a') };
-  const compare = [{ range, target: 'version', operator: 'equal', number: 1 } as const];
+  const compare = [{ range, target: 'value', operator: 'equal', value: utf8('') } as const];
   let hasTurned = false;
   setImmediate(() => (hasTurned = true));
   for (let i = 0; i < 3; i++)

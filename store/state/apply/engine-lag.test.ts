@@ -1,4 +1,4 @@
-/** Goal: commands share a batch unless one reads what another has changed, and none can tell. */
+/** Goal: a command sees the batch's earlier ones before the engine has them, and none can tell. */
 import t from 'tap';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { utf8 } from '../../../base/encoding/bytes';
@@ -6,19 +6,19 @@ import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
 import { tuningWith } from '../../tuning';
-import { Commands, expectSame, keyOf, KEYS } from '../sweep/test-support';
-import { ALL, at, Bench, CONF, LEASE, put, remove } from '../test-support';
+import { at, Bench, CONF, LEASE, put, remove } from '../test-support';
+import { Commands, expectSame, keyOf, KEYS } from './test-support';
 
 const DELETE_A = { kind: 'deleteRange', range: { key: utf8('a') }, withPrevious: false } as const;
 const GRANT = { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 } as const;
 
 async function runSeed(seed: number): Promise<void> {
   const commands = new Commands(new SeededRandom(`batch ${seed}`));
-  // With some seeds every lookup is slow, so keys are prefetched.
+  // With some seeds every lookup is slow, so the engine's threads read the rest.
   let nowMs = 0;
   const clock = Object.assign(new ManualClock(), { monotonicMs: () => (nowMs += seed % 3) });
   const together = await Bench.open(undefined, { clock });
-  // Its range cache has no room for a record.
+  // It deletes most ranges by one record.
   const alone = await Bench.open(undefined, {
     tuning: tuningWith({ batchLimits: { keysMax: 2_000, bytesMax: 256 } }),
   });
@@ -30,7 +30,6 @@ async function runSeed(seed: number): Promise<void> {
       const body = seed % 2 === 0 ? commands.body() : commands.next(alone.store.auth().revision);
       bodies.push(body);
       results.push(await alone.one(body));
-      await alone.store.sweeper.finish();
       commands.revision = alone.store.revision();
     }
     expectSame('results', (await together.apply(...bodies)).results, results);
@@ -56,7 +55,7 @@ t.test('ranges and leases that the batch has not changed do not end it', async (
   t.equal(await bench.keys(), 'c=');
 });
 
-t.test('a cached range follows the batch, until another displaces it', async (t) => {
+t.test('a range has the keys that the batch has put', async (t) => {
   const bench = await Bench.open();
   await bench.apply(put('a1', ''), put('c1', ''));
   const clear = remove('a', 'b');
@@ -67,22 +66,7 @@ t.test('a cached range follows the batch, until another displaces it', async (t)
   t.equal(await bench.keys(), 'b=');
 });
 
-t.test('a range that is too large for the cache is not tried again at once', async (t) => {
-  const bench = await Bench.open(undefined, {
-    tuning: tuningWith({ batchLimits: { keysMax: 2, bytesMax: 1e6 } }),
-  });
-  await bench.apply(put('a1', ''), put('a2', ''));
-  const iterations = t.capture(bench.engine, 'iterate', bench.engine.iterate.bind(bench.engine));
-  const options = { revision: at(0), limit: 0, keysOnly: false, countOnly: false };
-  const read = { kind: 'range', range: ALL, ...options } as const;
-  await bench.apply({
-    kind: 'txn',
-    txn: { compare: [], success: [read, read, read], failure: [] },
-  });
-  t.equal(iterations().length, 4);
-});
-
-t.test('a sweep empties the cached range', async (t) => {
+t.test('a range lacks the keys that one record has deleted', async (t) => {
   const bench = await Bench.open(undefined, {
     tuning: tuningWith({ batchLimits: { keysMax: 1, bytesMax: 1e6 } }),
   });
@@ -114,7 +98,7 @@ t.test("a user's puts on a lease share a batch, until it has a forbidden key (S5
   t.match(results, [{ kind: 'put' }, { kind: 'put' }, { kind: 'failed' }]);
 });
 
-t.test('a sweep deletes a key that an earlier command has just created (S9)', async (t) => {
+t.test('one record deletes keys beside one that was just created (S9)', async (t) => {
   const bench = await Bench.open(undefined, {
     tuning: tuningWith({ batchLimits: { keysMax: 1, bytesMax: 1e6 } }),
   });

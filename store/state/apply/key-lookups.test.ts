@@ -1,93 +1,56 @@
-/** Goal: a batch does not wait for the disk once for each key. Method: a model page cache. */
+/** Goal: a batch does not wait for the disk once for each key. Method: every lookup is slow. */
 import t, { type Test } from 'tap';
+import { utf8 } from '../../../base/encoding/bytes';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import { bytesId, utf8 } from '../../../base/encoding/bytes';
 import type { CommandBody } from '../../command';
-import { MemoryEngine } from '../../engine';
 import type { Operation } from '../../kv';
-import { Bench, put } from '../test-support';
+import type { StateStoreOptions } from '../state-options';
+import { Bench, LEASE, put, ReadCounter, remove, times, txnOf } from '../test-support';
 
-async function openOnDisk(t: Test, { diskMs = 5, cachedMs = 0, isReadable = true, bytes = 0 }) {
-  const engine = new MemoryEngine();
-  const seen = { blockedMs: 0, prefetched: 0, atOnce: 0 };
-  const bench = await Bench.open(engine, {
-    clock: Object.assign(new ManualClock(), { monotonicMs: () => seen.blockedMs }),
-  });
+const quiet = (operation: CommandBody & Operation) => ({ ...operation, withPrevious: false });
+const PUTS = times(100, (i) => quiet(put(`k${i}`, 'v', LEASE)));
+
+async function openOnDisk(t: Test, diskMs: number, options: Partial<StateStoreOptions> = {}) {
+  const engine = new ReadCounter();
+  const seen = { blockedMs: 0 };
+  const clock = Object.assign(new ManualClock(), { monotonicMs: () => seen.blockedMs });
+  const bench = await Bench.open(engine, { clock, ...options });
+  await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 }, ...PUTS);
   const getSync = engine.getSync.bind(engine);
-  const cached = new Set<string>();
-  let running = 0;
   t.capture(engine, 'getSync', (key: Uint8Array) => {
-    seen.blockedMs += cached.has(bytesId(key)) ? cachedMs : diskMs;
-    cached.add(bytesId(key));
+    seen.blockedMs += diskMs;
     return getSync(key);
   });
-  t.capture(engine, 'getMany', async (keys: Uint8Array[]) => {
-    seen.prefetched += keys.length;
-    seen.atOnce = Math.max(seen.atOnce, ++running);
-    await (isReadable ? Promise.resolve() : Promise.reject(new Error('EIO')));
-    running -= 1;
-    for (const key of keys) cached.add(bytesId(key));
-    return [new Uint8Array(bytes)];
-  });
-  return { bench, seen, cached };
+  engine.lookups = engine.entries = 0;
+  return { bench, engine, seen };
 }
 
-const puts = (count: number) => Array.from({ length: count }, (_, i) => put(`k${i}`, 'v'));
-
-t.test('after three slow lookups, the other keys are read side by side, once each', async (t) => {
-  const { bench, seen } = await openOnDisk(t, {});
-  const remove = { kind: 'deleteRange', range: { key: utf8('a') }, withPrevious: false } as const;
-  const inner = [put('inner', 'v') as Operation];
-  const others: CommandBody[] = [
-    { kind: 'txn', txn: { compare: [], success: [remove], failure: [] } },
-    { kind: 'txn', txn: { compare: [], success: inner, failure: inner } },
-  ];
-  await bench.apply(...puts(100), ...others);
-  t.strictSame(seen, { blockedMs: 15, prefetched: 99, atOnce: 8 });
-  t.equal(bench.store.revision(), 102);
+t.test('a write reads nothing unless someone wants the previous value', async (t) => {
+  const { bench, engine } = await openOnDisk(t, 5, { wantsPrevious: () => false });
+  const range = { key: utf8('k1') };
+  const compare = [{ range, target: 'version', operator: 'equal', number: 2 } as const];
+  const { results } = await bench.apply(
+    ...PUTS,
+    { kind: 'txn', txn: { compare, success: [PUTS[1]!], failure: [] } },
+    txnOf([{ ...PUTS[2]!, ignoreLease: true } as Operation]),
+    quiet(remove('k5', 'k6')),
+    { kind: 'leaseRevoke', leaseId: LEASE },
+  );
+  t.match(results.slice(100), [{ result: { succeeded: true } }, {}, { deleted: 11 }, { deleted: 89 }]);
+  t.equal(engine.lookups + engine.entries, 0);
 });
 
-t.test('the keys of a lease that ends are prefetched too', async (t) => {
-  const { bench, seen, cached } = await openOnDisk(t, {});
-  const leaseId = '0000000000000007';
-  const attached = puts(600).map((each) => ({ ...each, leaseId }) as CommandBody);
-  await bench.apply({ kind: 'leaseGrant', leaseId, ttlSeconds: 5 }, ...attached);
-  cached.clear();
-  seen.blockedMs = 0;
-  await bench.apply({ kind: 'leaseRevoke', leaseId });
-  t.ok(seen.blockedMs <= 100, `${seen.blockedMs} of 3,000 ms`);
-  t.equal(bench.store.revision(), 602);
-});
-
-t.test('nothing is prefetched while lookups are fast', async (t) => {
-  const { bench, seen } = await openOnDisk(t, { diskMs: 0.1 });
-  await bench.apply(...puts(100));
-  t.equal(seen.prefetched, 0);
-});
-
-t.test('a slow transaction makes the next batch prefetch, and cached keys end that', async (t) => {
-  const { bench, seen } = await openOnDisk(t, {});
-  for (const success of [puts(5), puts(10).slice(5)] as Operation[][]) {
-    await bench.apply({ kind: 'txn', txn: { compare: [], success, failure: [] } });
+t.test("after a slow lookup, the engine's threads read the other previous values", async (t) => {
+  for (const commands of [PUTS, [{ kind: 'leaseRevoke', leaseId: LEASE } as const]]) {
+    const { bench, engine, seen } = await openOnDisk(t, 5);
+    const { changes } = await bench.apply(...commands);
+    t.same([seen.blockedMs, engine.lookups + engine.entries], [5, 100]);
+    t.equal(changes.flatMap(({ events }) => events.filter((it) => it.previous)).length, 100);
   }
-  t.has(seen, { blockedMs: 25, prefetched: 5 });
-  for (let i = 0; i < 100; i++) await bench.apply(put('k0', 'v'));
-  const { prefetched } = seen;
-  await bench.apply(put('k0', 'v'));
-  t.equal(seen.prefetched, prefetched);
 });
 
-t.test('a prefetch of large values ends after 8 MiB and the reads in flight', async (t) => {
-  const { bench, seen } = await openOnDisk(t, { bytes: 2 ** 20 });
-  await bench.apply(...puts(100));
-  t.ok(seen.prefetched >= 8 && seen.prefetched <= 16, `${seen.prefetched} values`);
-});
-
-t.test('a prefetch that fails or does not help is not repeated', async (t) => {
-  for (const disk of [{ cachedMs: 1 }, { isReadable: false }]) {
-    const { bench, seen } = await openOnDisk(t, disk);
-    await bench.apply(...puts(600));
-    t.equal(seen.prefetched, 597);
-    t.equal(bench.store.revision(), 601);
-  }
+t.test('previous values are read on this thread while lookups are fast', async (t) => {
+  const { bench, engine, seen } = await openOnDisk(t, 1 / 64);
+  await bench.apply(...PUTS);
+  t.same([seen.blockedMs, engine.entries], [100 / 64, 0]);
 });

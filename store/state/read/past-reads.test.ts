@@ -1,38 +1,25 @@
 /**
  * Goal: reads of many keys at an older revision take few trips through the event loop, each of
- * which is long on a busy member. Method: an engine whose concurrent calls end in the same turn,
- * and which can flush in any turn. `cluster-test/storage` compares random reads with a model.
+ * which is long on a busy member. Method: an engine whose concurrent calls end in the same turn.
+ * `cluster-test/storage` compares random reads with a model.
  */
 import t from 'tap';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
 import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
-import type { Operation } from '../../kv';
 import { tuningWith } from '../../tuning';
 import { StateStore } from '../state-store';
-import { expectSame } from '../sweep/test-support';
-import { ALL, at, Bench, CLUSTER, put, remove } from '../test-support';
+import { ALL, at, Bench, CLUSTER, put, remove, times, txnOf } from '../test-support';
 import { ByteCounter, TripCounter } from './test-support';
 
 const keyOf = (i: number): string => String(i).padStart(4, '0');
-const times = <T>(length: number, make: (i: number) => T): T[] =>
-  Array.from({ length }, (_, i) => make(i));
-const txn = (success: Operation[]): CommandBody => ({
-  kind: 'txn',
-  txn: { compare: [], success, failure: [] },
-});
 
 const NUMBERED = { start: utf8('0'), end: utf8('1') };
 
-/** Without `isIndexed`, the change index has no memory, and every read scans. */
-async function open(engine: TripCounter, isIndexed = false): Promise<Bench<TripCounter>> {
+async function open(engine: TripCounter): Promise<Bench<TripCounter>> {
   const batchLimits = { keysMax: 400, bytesMax: 1e7 };
-  const tuning = tuningWith({ batchLimits, ...(!isIndexed && { changeIndexBytes: 0 }) });
+  const tuning = tuningWith({ batchLimits });
   return new Bench(engine, await StateStore.open({ engine, clusterId: CLUSTER, tuning }));
-}
-
-async function readIndex({ counter }: StateStore): Promise<void> {
-  while (counter.isDue) await counter.readSlice();
 }
 
 const LEASE = '0000000000000001';
@@ -45,7 +32,6 @@ t.test('a key that exists only within a batch is listed and counted there', asyn
   for (const batch of batches) {
     const bench = await open(new TripCounter());
     await bench.apply(put('a', ''));
-    await readIndex(bench.store);
     await bench.apply(...batch, ...times(50, () => put('a', '')));
     const { keyValues } = await bench.store.ranges.list(ALL, { revision: at(3) });
     const { count } = await bench.store.ranges.count(ALL, at(3));
@@ -54,24 +40,22 @@ t.test('a key that exists only within a batch is listed and counted there', asyn
 });
 
 /** 1,000 keys, of which every `step`th has 40 versions. */
-async function history(step: number, isIndexed = false) {
+async function history(step: number) {
   const engine = new TripCounter();
-  const bench = await open(engine, isIndexed);
+  const bench = await open(engine);
   const putAll = (stride: number): CommandBody[] =>
     times(10 / stride, (n) =>
-      txn(times(100, (i) => put(keyOf((100 * n + i) * stride), '', LEASE))),
+      txnOf(times(100, (i) => put(keyOf((100 * n + i) * stride), '', LEASE))),
     );
   await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 60 }, ...putAll(1));
-  await readIndex(bench.store);
   await bench.apply(...times(19, () => putAll(step)).flat());
   const old = bench.store.revision();
   await bench.apply(...times(20, () => putAll(step)).flat());
-  /** The trips and the records of a read, which a flush interrupts in trip `flushTrip`. */
-  const costOf = async (read: () => Promise<unknown>, flushTrip = Infinity) => {
-    engine.trips = engine.entries = engine.lookups = engine.iterators = engine.bareKeys = 0;
-    engine.flushTrip = flushTrip;
+  /** The trips and the records of a read. */
+  const costOf = async (read: () => Promise<unknown>) => {
+    engine.trips = engine.entries = engine.lookups = engine.iterators = 0;
     await read();
-    return { trips: engine.trips, records: engine.entries + engine.lookups - engine.bareKeys };
+    return { trips: engine.trips, records: engine.entries + engine.lookups };
   };
   return { engine, bench, store: bench.store, old, costOf };
 }
@@ -83,20 +67,20 @@ async function backUp(store: StateStore): Promise<void> {
   backup.close();
 }
 
-/** The most trips for each read, beyond the change index: without deleted keys, and with some. */
+/** The most trips for each read. */
 const TRIPS_MAX = {
-  get: [1, 1],
-  list: [3, 3],
-  'keys only': [3, 3],
-  count: [0, 0],
-  'old list': [12, 27],
-  'old page': [6, 45],
-  'old count': [0, 31],
-  events: [20, 20],
-  hash: [13, 13],
-  sizes: [2, 2],
-  backup: [35, 35],
-  "a lease's keys": [2, 2],
+  get: 0,
+  list: 3,
+  'keys only': 3,
+  count: 0,
+  'old list': 6,
+  'old page': 6,
+  'old count': 0,
+  events: 20,
+  hash: 45,
+  sizes: 2,
+  backup: 45,
+  "a lease's keys": 0,
 } as const;
 
 t.test('no read of 1,000 keys takes a trip for each few of them', async (t) => {
@@ -117,70 +101,15 @@ t.test('no read of 1,000 keys takes a trip for each few of them', async (t) => {
       backup: () => backUp(store),
       "a lease's keys": () => store.attachedKeys(LEASE),
     };
-    for (const column of [0, 1] as const) {
+    for (const keys of ['all', 'some deleted']) {
       for (const name of Object.keys(reads) as (keyof typeof reads)[]) {
         const { trips } = await costOf(reads[name]);
-        const title = `${name}, step ${step}, column ${column}`;
-        t.ok(trips <= TRIPS_MAX[name][column], `${title}: ${trips} trips`);
-        // What is in flight at a flush ends in the slow view.
-        const flushed = (await costOf(reads[name], 6)).trips;
-        t.ok(flushed <= trips + 2 * 16, `${title}, with a flush: ${flushed} trips`);
+        const title = `${name}, step ${step}, ${keys}`;
+        t.ok(trips <= TRIPS_MAX[name], `${title}: ${trips} trips`);
       }
       await bench.apply(...times(10, (i) => remove(keyOf(100 * i + 50))));
     }
   }
-});
-
-t.test('with the change index, an old list takes few trips, and no seek', async (t) => {
-  const { engine, bench, store, old, costOf } = await history(1, true);
-  await bench.apply(...times(10, (i) => remove(keyOf(100 * i + 50))));
-  const { trips, records } = await costOf(() => store.ranges.list(ALL, { revision: old }));
-  t.same([records, engine.iterators], [990 + 1_000, 1]);
-  t.ok(trips <= 6, `${trips} trips`);
-});
-
-t.test('long histories cost a list few records, and removed ones no seeks', async (t) => {
-  const { engine, bench, store, old, costOf } = await history(1);
-  const quietSince = store.revision();
-  const listCost = (revision: number) =>
-    costOf(() => store.ranges.list(NUMBERED, { revision: at(revision) }));
-  await bench.apply(put(keyOf(1_000), ''));
-  await readIndex(store);
-  t.equal((await listCost(quietSince)).records, 1_000, 'unchanged keys need no history');
-  await listCost(old);
-  t.ok(engine.iterators < 10, 'the start of the log names the versions');
-  // Too many changes to find the next ones in the revision log.
-  await bench.apply(...times(30, () => txn(times(100, (i) => put(`z${i}`, '')))));
-  await bench.apply(txn(times(300, (i) => put(keyOf(i), ''))));
-  const late = await listCost(quietSince);
-  t.ok(engine.iterators > 300 && late.trips <= 20, `late changes are sought: ${late.trips} trips`);
-  await bench.apply(...times(10, (i) => remove(keyOf(100 * i + 50))));
-  for (const revision of [old, quietSince]) {
-    const { records, trips } = await listCost(revision);
-    t.ok(records < 5_000 && trips <= 30, `${records} of 40,000 records in ${trips} trips`);
-  }
-  await bench.apply({ kind: 'compact', revision: at(quietSince + 1) });
-  while (await store.compactSlice());
-  await bench.apply(...times(40, () => put(keyOf(0), '')));
-  await listCost(quietSince + 1);
-  t.ok(engine.iterators < 620, `${engine.iterators} iterators for 300 changed keys`);
-});
-
-t.test('a list of hot keys goes on with a scan after a flush', async (t) => {
-  const { engine, store, costOf } = await history(10);
-  times(10_000, () => store.counter.change(keyOf(0), 0));
-  await store.ranges.list(ALL);
-  await readIndex(store);
-  const list = async (): Promise<void> => {
-    const { keyValues } = await store.ranges.list(ALL);
-    expectSame(
-      'the keys',
-      keyValues.map(({ key }) => bytesId(key)),
-      times(1_000, keyOf),
-    );
-  };
-  const { trips } = await costOf(list, 1);
-  t.ok(engine.lookups > 0 && trips < 10, `${engine.lookups} lookups in ${trips} trips`);
 });
 
 t.test('deleted keys with long histories share their trips, and cost few records', async (t) => {
@@ -188,21 +117,20 @@ t.test('deleted keys with long histories share their trips, and cost few records
   const engine = new TripCounter();
   const bench = await open(engine);
   const round = (value: number): CommandBody[] =>
-    times(5, (n) => txn(times(100, (i) => put(keyOf(100 * n + i), String(value)))));
+    times(5, (n) => txnOf(times(100, (i) => put(keyOf(100 * n + i), String(value)))));
   for (let value = 1; value <= versions; value++) await bench.apply(...round(value));
   const beforeDelete = bench.store.revision();
-  // Two deletes are too small for a sweep, which would keep the keys in a shadow column.
-  await bench.apply(remove('0', keyOf(250)), remove('0', '1'));
+  await bench.apply(remove('0', '1'));
   for (const back of [0, 50]) {
-    engine.trips = engine.entries = engine.lookups = engine.bareKeys = 0;
+    engine.trips = engine.entries = engine.lookups = 0;
     const revision = at(beforeDelete - 5 * back);
     const { keyValues } = await bench.store.ranges.list(NUMBERED, { revision });
     t.same(
       keyValues.map(({ key, value }) => `${bytesId(key)}=${bytesId(value)}`),
       times(500, (i) => `${keyOf(i)}=${versions - back}`),
     );
-    const records = engine.entries + engine.lookups - engine.bareKeys;
-    t.ok(records < 1_200 && engine.trips <= 40, `${records} records in ${engine.trips} trips`);
+    const records = engine.entries + engine.lookups;
+    t.ok(records === 500 && engine.trips <= 3, `${records} records in ${engine.trips} trips`);
   }
 });
 

@@ -1,50 +1,25 @@
 /** An engine for tests of what reads cost. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { EngineEntry, EngineIterator, EngineSnapshot, KvEngine } from '../../engine';
+import type { EngineEntry, EngineIterator, KvEngine } from '../../engine';
 import { ReadCounter } from '../test-support';
 
 /** LevelDB ends a chunk with the entry that exceeds this size. */
 const CHUNK_BYTES = 1024 * 1024;
 
-/** Counts trips as LevelDB takes them. An iterator-backed snapshot serves one key at a time. */
+/** Counts trips as LevelDB takes them. */
 export class TripCounter extends ReadCounter {
   trips = 0;
-  openSnapshots = 0;
-  /** The entries that were returned without their values. */
-  bareKeys = 0;
-  /** The trip in which a flush makes all open snapshots iterator-backed. */
-  flushTrip = Infinity;
-  #flushes = 0;
   #turn: Promise<void> | undefined;
-  #serial: Promise<void> = Promise.resolve();
-
-  override snapshot(): EngineSnapshot {
-    const snapshot = super.snapshot();
-    const close = snapshot.close.bind(snapshot);
-    const flushes = this.#flushes;
-    this.openSnapshots += 1;
-    return Object.defineProperties(snapshot, {
-      isIteratorBacked: { get: () => this.#flushes > flushes },
-      close: {
-        value: () => {
-          this.openSnapshots -= 1;
-          close();
-        },
-      },
-    });
-  }
 
   override iterate(...given: Parameters<KvEngine['iterate']>): ReturnType<KvEngine['iterate']> {
     const iterator = super.iterate(...given);
-    const isSerial = given[1]?.snapshot?.isIteratorBacked === true;
     let isAtEnd = false;
     return {
       close: () => iterator.close(),
       next: async (count) => {
-        if (!isAtEnd) await (isSerial ? this.#tripAlone() : this.#trip());
+        if (!isAtEnd) await this.#trip();
         const result = await this.chunkOf(iterator, count);
         ({ isAtEnd } = result);
-        if (given[1]?.keysOnly) this.bareKeys += result.chunk.length;
         return result.chunk;
       },
     };
@@ -54,8 +29,7 @@ export class TripCounter extends ReadCounter {
     ...[keys, options]: Parameters<KvEngine['getMany']>
   ): ReturnType<KvEngine['getMany']> {
     const values = super.getMany(keys, options);
-    if (options?.snapshot?.isIteratorBacked) await Promise.all(keys.map(() => this.#tripAlone()));
-    else if (keys.length > 0) await this.#trip();
+    if (keys.length > 0) await this.#trip();
     return values;
   }
 
@@ -70,12 +44,8 @@ export class TripCounter extends ReadCounter {
   #trip(): Promise<void> {
     return (this.#turn ??= nextTurn().then(() => {
       this.#turn = undefined;
-      if (++this.trips === this.flushTrip) this.#flushes += 1;
+      this.trips += 1;
     }));
-  }
-
-  #tripAlone(): Promise<void> {
-    return (this.#serial = this.#serial.then(() => this.#trip()));
   }
 }
 

@@ -7,26 +7,20 @@ import { isLongRun } from '../../../base/test-support/run-size';
 import type { MemoryEngine } from '../../engine';
 import { isInRange } from '../../key-range';
 import type { KeyRange, KeyValue, WatchEvent } from '../../kv';
-import { META_KEYS } from '../../mvcc';
 import { appliedBy, thinned, withPeriod, type Timeline } from '../../timeline';
 import { tuningWith } from '../../tuning';
+import { Commands, expectSame, exported } from '../apply/test-support';
 import { SnapshotCheck } from '../snapshot/snapshot-check';
-import { withoutPauses } from '../snapshot/without-compacted';
+import { withoutPauses } from '../snapshot/without-pauses';
 import type { StateStore } from '../state-store';
-import { Commands, expectSame, exported } from '../sweep/test-support';
-import { ALL, at, Bench, put, remove } from '../test-support';
+import { ALL, at, Bench, compact, put, remove, settle, TINY } from '../test-support';
 
 const SEEDS = isLongRun ? 300 : 12;
 const RETAINS = {
   retainsHistory: true,
-  tuning: tuningWith({ batchLimits: { keysMax: 4, bytesMax: 1e6 } }),
+  tuning: tuningWith({ ...TINY, batchLimits: { keysMax: 4, bytesMax: 1e6 } }),
 };
-const compact = (revision: number) => ({ kind: 'compact', revision: at(revision) }) as const;
 const outcome = (read: Promise<unknown>) => read.catch((error: unknown) => error);
-
-async function settle(store: StateStore): Promise<void> {
-  while (await store.compactSlice());
-}
 
 async function eventsOf(store: StateStore, range: KeyRange, from: number): Promise<WatchEvent[]> {
   const events: WatchEvent[] = [];
@@ -78,6 +72,7 @@ async function runSeed(seed: number): Promise<number> {
     commands.revision = plain.store.revision();
     for (let i = random.below(3); i > 0; i--) await own.store.compactSlice(2);
     const { retainer } = own.store;
+    if (random.below(10) === 0) await own.store.indexStore.store();
     retainer.timeline();
     if (random.below(8) === 0) await retainer.release(retainer.retainedRevision + random.below(4));
     if (random.below(15) === 0) {
@@ -112,7 +107,7 @@ async function runSeed(seed: number): Promise<number> {
 }
 
 t.test(
-  'retained history is whole through sweeps and kills, and no other read sees it (S71)',
+  'retained history is whole through large deletes and kills, and no other read sees it (S71)',
   async (t) => {
     let retainedReads = 0;
     for (let seed = 0; seed < SEEDS; seed++) retainedReads += await runSeed(seed);
@@ -120,7 +115,7 @@ t.test(
   },
 );
 
-/** Six keys are deleted at revision 8 by a sweep that has not begun, and compacted at 9. */
+/** Six keys are deleted at revision 8 by one record, and compacted at 9. */
 async function deleted(): Promise<Bench> {
   const bench = await Bench.open(undefined, { ...RETAINS, clock: new ManualClock() });
   await bench.apply(...'abcdef'.split('').map((key) => put(key, 'value')));
@@ -128,43 +123,38 @@ async function deleted(): Promise<Bench> {
   return bench;
 }
 
-t.test('a sweep keeps the values of a compacted delete until it is released', async (t) => {
+t.test('the values of a compacted delete are kept until it is released', async (t) => {
   const { store } = await deleted();
   await settle(store);
   const events = await eventsOf(store, ALL, 8);
   t.equal(fromUtf8(events[5]!.previous!.value), 'value');
-  t.equal(store.removal.removedBytes(), 0);
+  t.equal(store.compactor.removedBytes, 0);
   store.retainer.timeline();
   await store.retainer.release(8);
   t.match(await outcome(eventsOf(store, ALL, 8)), { details: { compactRevision: 9 } });
   await settle(store);
-  t.ok(store.removal.removedBytes() > 0);
+  t.ok(store.compactor.removedBytes > 0);
 });
 
 t.test('a backup lacks what is retained', async (t) => {
   const { store } = await deleted();
   await settle(store);
-  t.equal((await backupOf(store)).length, 2, 'the last key, and its record in the log');
+  t.equal((await backupOf(store)).length, 1, 'the last key');
 });
 
 t.test('history that a process without retention has touched is not offered', async (t) => {
   const { store, engine } = await deleted();
   t.equal((await exported(store)).store.retainer.retainedRevision, 9, 'a received snapshot');
-  const pending = engine.fork();
   await settle(store);
   await store.close();
   const reach = async (from: MemoryEngine) =>
     (await Bench.open(from.fork(), RETAINS)).store.retainer.retainedRevision;
   t.equal(await reach(engine), 1);
-  // As an older release does, it drops the swept values, and leaves the record alone.
-  const older = await Bench.open(pending, { tuning: RETAINS.tuning });
-  await older.store.sweeper.step();
-  t.equal(await reach(older.engine), 9, 'it has only swept');
-  await older.store.sweeper.finish();
-  t.equal(await reach(older.engine), 9, 'it has finished the sweep');
-  await older.store.removal.historySlice(1);
-  older.engine.corrupt(META_KEYS.retention, engine.getSync(META_KEYS.retention));
-  t.equal(await reach(older.engine), 9, 'it has begun to remove');
+  // Without a clock it leaves the record alone.
+  const off = await Bench.open(engine.fork(), { tuning: RETAINS.tuning });
+  t.equal(await reach(off.engine), 1, 'it has removed nothing');
+  await off.store.removal.historySlice(1);
+  t.equal(await reach(off.engine), 8, 'it has begun to remove the deleted values');
 });
 
 t.test('a kill before the first release loses nothing that is retained', async (t) => {
@@ -182,23 +172,6 @@ t.test('a kill before the first release loses nothing that is retained', async (
   }
 });
 
-t.test('a kill after any slice of a sweep loses nothing that is retained', async (t) => {
-  const first = await deleted();
-  await first.store.retainer.saveLast();
-  const reopen = ({ engine }: Bench) => Bench.open(engine.fork(), RETAINS);
-  let bench = await reopen(first);
-  for (; bench.store.sweeper.isDue; bench = await reopen(bench)) {
-    t.equal(bench.store.retainer.retainedRevision, 1);
-    const { sweeper } = bench.store;
-    await (sweeper.count > 0 ? sweeper.step() : sweeper.finish());
-  }
-  const events = await eventsOf(bench.store, ALL, 8);
-  t.same(
-    events.slice(0, 6).map(({ previous }) => fromUtf8(previous!.value)),
-    Array(6).fill('value'),
-  );
-});
-
 t.test('a restart keeps a large delete that is the oldest retained change', async (t) => {
   const { store, engine } = await deleted();
   store.retainer.timeline();
@@ -209,24 +182,14 @@ t.test('a restart keeps a large delete that is the oldest retained change', asyn
   t.equal(fromUtf8((await eventsOf(restarted, ALL, 8))[5]!.previous!.value), 'value');
 });
 
-t.test('a slice after one of an older release does not vouch for it', async (t) => {
-  let bench = await deleted();
-  await bench.store.sweeper.step();
-  for (const options of [{ tuning: RETAINS.tuning }, RETAINS, RETAINS]) {
-    bench = await Bench.open(bench.engine.fork(), options);
-    t.equal(bench.store.retainer.retainedRevision, 9);
-    await bench.store.sweeper.step();
-  }
-});
-
-t.test('a delete that was swept while retention was off is not offered later', async (t) => {
+t.test('a delete that was removed while retention was off is not offered later', async (t) => {
   const clock = new ManualClock();
   const on = await Bench.open(undefined, { ...RETAINS, clock });
   await on.apply(...'abcdef'.split('').map((key) => put(key, 'value')));
   await on.store.retainer.saveLast();
   const off = await Bench.open(on.engine.fork(), { tuning: RETAINS.tuning, clock });
   await off.apply(remove('a', 'z'), put('z', '1'), compact(9));
-  await off.store.sweeper.finish();
+  await settle(off.store);
   t.equal((await Bench.open(off.engine.fork(), RETAINS)).store.retainer.retainedRevision, 9);
 });
 

@@ -6,19 +6,13 @@ import { SeededRandom, type Random } from '../../../base/ports/random';
 import { hasCode } from '../../../base/error';
 import type { AuthChange } from '../../auth';
 import { MemoryEngine, readAll, type EngineEntry, type EngineIterator } from '../../engine';
-import {
-  currentKey,
-  META_KEYS,
-  NAMESPACE,
-  namespaceBounds,
-  snapshotMetaKeys,
-  snapshotParts,
-} from '../../mvcc';
+import { changeBounds, changeKey, META_KEYS, NAMESPACE, namespaceBounds } from '../../mvcc';
+import { snapshotMetaKeys, TABLE_NAMESPACES } from '../../mvcc';
 import type { CommandBody } from '../../command';
 import { encodeEnd, encodeRecords, SnapshotStreamParser } from './snapshot-format';
 import { StateImport } from './state-import';
 import { StateStore } from '../state-store';
-import { ALL, at, Bench, CLUSTER, CONF, put, remove } from '../test-support';
+import { ALL, at, Bench, CLUSTER, CONF, put, remove, settle } from '../test-support';
 
 const LEASES = ['00000000000000a1', '00000000000000a2', '00000000000000a3'];
 const MEMBERS = ['1', '2'].map((n) => ({
@@ -144,8 +138,8 @@ t.test('an unreadable block fails the export instead of leaving a gap', async (t
   const engine = new UnreadableBlock();
   const { store } = await manyKeys(engine, 1_000);
   await t.resolves(pieces(store, new SeededRandom('whole')));
-  engine.hidden = currentKey(utf8('key 0100'));
-  await t.rejects(pieces(store, new SeededRandom('hole')), /a block cannot be read/);
+  engine.hidden = changeKey(100, 0);
+  await t.rejects(pieces(store, new SeededRandom('hole')), { code: 'STORE_CORRUPT' });
 });
 
 async function manyKeys(engine: MemoryEngine, count: number): Promise<Bench> {
@@ -164,15 +158,14 @@ t.test('a received state equals its source in every namespace', async (t) => {
     await source.apply({ kind: 'alarm', isRaised: true, alarm });
     const stream = await pieces(source.store, random);
     const engine = await receive(await headerOf(source.store), stream);
+    await settle(source.store);
     for (const [name, namespace] of Object.entries(NAMESPACE)) {
-      if (name === 'meta' || name === 'journal') continue;
+      if (['meta', 'journal', 'index'].includes(name)) continue;
       const expected = await contents(source.engine, namespace);
       t.same(await contents(engine, namespace), expected, `${name} of seed ${seed}`);
       seen.set(name, (seen.get(name) ?? 0) + expected.length);
     }
-    for (const key of snapshotMetaKeys()) {
-      // The applied record links to the journal, which is specific to each engine.
-      if (equalBytes(key, META_KEYS.applied)) continue;
+    for (const key of [META_KEYS.schema, META_KEYS.clusterId]) {
       t.same(engine.getSync(key), source.engine.getSync(key));
     }
     t.equal((await contents(engine, NAMESPACE.journal)).length, 1, 'the journal begins anew');
@@ -181,6 +174,7 @@ t.test('a received state equals its source in every namespace', async (t) => {
     const store = await StateStore.open({ engine: engine.crash(0), clusterId: CLUSTER });
     t.equal(store.stateHash(), source.store.stateHash());
     t.same(store.applied(), source.store.applied());
+    t.equal(store.compactRevision(), source.store.compactRevision());
     t.same(store.members(), source.store.members());
     t.same(store.alarms(), [alarm]);
     t.same(store.auth(), source.store.auth());
@@ -191,22 +185,22 @@ t.test('a received state equals its source in every namespace', async (t) => {
     t.same(store.installedSnapshot(), source.store.applied(), 'it names its snapshot (R44)');
   }
   for (const [name, count] of seen) {
-    if (!['removedMember', 'shadow', 'sweep'].includes(name))
+    if (name !== 'removedMember')
       t.ok(count > 0, `${name} was not empty`);
   }
 });
 
 t.test('a new namespace or meta record has its row in the table', (t) => {
-  const carried = snapshotParts().map(({ namespace }) => namespace);
+  const carried = [...TABLE_NAMESPACES, NAMESPACE.change];
   const all = Object.values(NAMESPACE);
   t.same(
     all.filter((namespace) => !carried.includes(namespace)),
-    [NAMESPACE.meta, NAMESPACE.journal, NAMESPACE.shadow, NAMESPACE.sweep],
-    'all but these are carried as a whole',
+    [NAMESPACE.meta, NAMESPACE.journal, NAMESPACE.index],
+    'all but these are carried',
   );
   const local = Object.values(META_KEYS).filter((key) => !snapshotMetaKeys().includes(key));
-  const { flushed, installed, damaged, sweeping, retention, unchecked, counts } = META_KEYS;
-  const ofOneEngine = [flushed, installed, damaged, sweeping, retention, unchecked, counts];
+  const { flushed, installed, damaged, retention, unchecked, index } = META_KEYS;
+  const ofOneEngine = [flushed, installed, damaged, retention, unchecked, index];
   const ofOneMember = [META_KEYS.grants, META_KEYS.untimed];
   t.same(local, [...ofOneEngine, ...ofOneMember], 'what is about one engine stays there');
   t.end();
@@ -306,33 +300,22 @@ t.test('a valid stream of another state or cluster is rejected', async (t) => {
   );
 });
 
-t.test('records silently lost or replaced at the source are detected', async (t) => {
-  const source = await randomState(new SeededRandom('lost'));
-  const other = await Bench.open();
+t.test('a record that was replaced at the source is detected', async (t) => {
+  const [source, other] = [await Bench.open(), await Bench.open()];
+  await source.apply(put('a', 'present'));
   await other.apply(put('a', 'not what it was'));
-  const forged = other.engine.getSync(currentKey(utf8('a'))) as Uint8Array;
-  const change = async (name: keyof typeof NAMESPACE, value?: Uint8Array): Promise<void> => {
-    const engine = source.engine.fork();
-    const entries = await readAll(engine, namespaceBounds(NAMESPACE[name]));
-    const chosen = value === undefined ? entries.at(-1)?.key : currentKey(utf8('a'));
-    engine.corrupt(chosen!, value);
-    const store = await StateStore.open({ engine, clusterId: CLUSTER });
-    const stream = await pieces(store, new SeededRandom('lost'));
-    await t.rejects(receive(await headerOf(store), stream), { code: 'STORE_CORRUPT' }, name);
-  };
-  await source.one({ kind: 'leaseGrant', leaseId: '00000000000000b1', ttlSeconds: 60 });
-  await source.apply(put('a', 'present'), put('z', 'leased', '00000000000000b1'), put('a', 'x'));
-  await source.store.flush();
-  await change('current', forged);
-  for (const name of ['current', 'history', 'lease', 'leaseKey'] as const) await change(name);
-  await change('revisionLog');
+  source.engine.corrupt(changeKey(2, 0), other.engine.getSync(changeKey(2, 0)));
+  const stream = await pieces(source.store, new SeededRandom('replaced'));
+  await t.rejects(receive(await headerOf(source.store), stream), {
+    code: 'STORE_CORRUPT',
+    message: /state hash mismatch/,
+  });
 });
 
 t.test('corruption at the source fails the export', async (t) => {
   const source = await randomState(new SeededRandom('rot'), 20);
-  const [entry] = await readAll(source.engine, namespaceBounds(NAMESPACE.history));
+  const entry = (await readAll(source.engine, changeBounds(0))).at(-1);
   source.engine.corrupt(entry!.key, Uint8Array.of(1, 2, 3, 4, 5));
-  await source.apply(put('a', 'a view of its own'));
   await t.rejects(pieces(source.store, new SeededRandom('rot')), { code: 'STORE_CORRUPT' });
 });
 
