@@ -12,6 +12,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import { MemoryEngine, MemoryEngineSet, type EngineEntry } from '../../../store/engine';
 import { FreeSpace } from '../../../store/engine/free-space';
 import { hasLegacyLayout, LegacySnapshotCheck, upgradeSnapshot } from '../../../store/legacy';
+import { OLD_NAMESPACE } from '../../../store/legacy/records';
 import { META_KEYS, NAMESPACE, putDamaged, putInstalled } from '../../../store/mvcc';
 import { putMetaCounter, RecordWriter, type RecordSink } from '../../../store/mvcc';
 import { SnapshotCheck } from '../../../store/state';
@@ -26,6 +27,11 @@ interface Frozen {
   readonly backup: { readonly header: string; readonly stream: string; readonly keys: number };
   readonly description: unknown;
 }
+
+const { current, shadow, revisionLog, history, sweep } = OLD_NAMESPACE;
+/** The namespaces of which every third record is damaged, and those of which each one is. */
+const MANY: readonly number[] = [NAMESPACE.journal, current, shadow, revisionLog, history];
+const FEW: readonly number[] = [sweep, NAMESPACE.lease, NAMESPACE.user, NAMESPACE.session];
 
 const folder = t.testdir();
 const bytes = (hex: string): Uint8Array => Buffer.from(hex, 'hex');
@@ -96,30 +102,32 @@ t.test('a kill or a power cut at each step leaves the old state or the new one',
 });
 
 t.test('a missing or corrupt record fails the conversion, or is not needed', async (t) => {
-  const { current, revisionLog, history } = { current: 0x10, revisionLog: 0x20, history: 0x30 };
-  const { journal, lease, user, session } = NAMESPACE;
-  const checked = [journal, current, revisionLog, history, user, session];
-  const missed = new Set<number | undefined>();
+  const causes = new Set<string>();
   for (const [at, { key, value }] of records.entries()) {
+    if (MANY.includes(key[0]!) ? at % 3 !== 0 : !FEW.includes(key[0]!)) continue;
     const flipped = { key, value: value.map((byte, i) => (i === 0 ? byte ^ 1 : byte)) };
-    const isChecked = checked.includes(key[0]!) || key[0] === lease;
-    if (!isChecked || (at % 3 !== 0 && [journal, revisionLog, history].includes(key[0] as 1)))
-      continue;
     for (const damaged of [records.toSpliced(at, 1), records.with(at, flipped)]) {
       const engines = await enginesWith(damaged);
       const error = await convert(engines).then(
         () => undefined,
         (thrown: Error) => thrown,
       );
-      // Nothing refers to a lease without keys.
-      if (error === undefined && key[0] !== lease) await expectWhole(engines);
-      if (error === undefined) continue;
-      if (!/is corrupt: .* salvage of 0\.9\.0/.test(error.message)) throw error;
-      missed.add(key[0]);
-      await expectUnchanged(engines, damaged);
+      if (error !== undefined) {
+        causes.add(/is corrupt: (.*) salvage of 0\.9\.0/.exec(error.message)![1]!);
+        await expectUnchanged(engines, damaged);
+      } else await expectWhole(engines);
     }
   }
-  t.strictSame([...missed], [journal, current, revisionLog, history, lease, user, session]);
+  for (const cause of [
+    'checksum mismatch',
+    'the journal',
+    'state hash mismatch',
+    'is missing a change',
+    'the history does not match',
+    'attached to a missing lease',
+  ]) {
+    t.match([...causes].join('\n'), cause);
+  }
 });
 
 t.test('a state that is marked as corrupt, or is of another cluster, stays', async (t) => {
