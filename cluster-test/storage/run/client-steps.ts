@@ -24,7 +24,7 @@ export function watch(world: World, member: Member, planned: Watch): WatchCheck 
   return check;
 }
 
-/** Accepts the clear error of an injected fault, or of a stop. */
+/** Accepts the clear error of an injected fault, of a stop, or of an export that gave way (S27). */
 export async function unlessExplained<T>(
   world: World,
   member: Member,
@@ -33,9 +33,11 @@ export async function unlessExplained<T>(
   try {
     return await work;
   } catch (error) {
+    const mayFill = (world.settings.quotaBytes ?? world.settings.indexBytes) !== undefined;
     const isExplained =
       (world.isDamaged && hasCode(error, 'STORE_CORRUPT')) ||
       (member.hasLackedDescriptors && hasCode(error, 'STORE_OVERLOADED')) ||
+      (mayFill && hasCode(error, 'STORE_STOPPED') && String(error).includes('store that is full')) ||
       (member.isStopped && hasCode(error, 'STORE_STOPPED'));
     if (!isExplained) throw error;
     return undefined;
