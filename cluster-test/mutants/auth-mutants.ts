@@ -37,8 +37,8 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/state/apply/evaluate.ts',
-        old: `leaseIds.add(leaseId);`,
-        new: `void leaseId;`,
+        old: `if (typeof rights !== 'object') return [];`,
+        new: `if (rights !== null) return [];`,
       },
     ],
     killers: [USERS],
@@ -101,7 +101,7 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     name: 'the keys of a lease after a permitted range are not checked',
     rule: 'S51',
     patches: [
-      { file: 'store/state/apply/attached-keys.ts', old: `position = skipped.end;`, new: `` },
+      { file: 'store/state/read/attached-keys.ts', old: `position = skipped.end;`, new: `` },
     ],
     killers: [test('store/wire/access/user-leases')],
   },

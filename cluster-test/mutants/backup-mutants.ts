@@ -1,22 +1,21 @@
 /** Bugs in the backups that `etcdctl snapshot save` receives, and in undelete. */
 import { test, type Mutant } from './mutant';
 
-const BUCKETS = 'runtime/etcd/snapshot/etcd-buckets.ts';
 const CALL = 'store/etcd/services/snapshot-call.ts';
 const FILE_TEST = test('runtime/etcd/snapshot/etcd-file');
 
 /** Each loses history or a write, or gives a backup that must be refused. */
 export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
-    name: 'a backup lacks the deletions at the compact revision',
+    name: 'a backup lacks the changes at the compact revision',
     rule: 'S30',
-    patches: [{ file: BUCKETS, old: 'change.main < this', new: 'change.main <= this' }],
-    killers: [FILE_TEST],
-  },
-  {
-    name: 'a backup lacks the previous values at the compact revision',
-    rule: 'S31',
-    patches: [{ file: BUCKETS, old: 'supersededMain < this', new: 'supersededMain <= this' }],
+    patches: [
+      {
+        file: 'store/state/snapshot/state-export.ts',
+        old: 'compactDone: pinnedRevision,',
+        new: 'compactDone: pinnedRevision + 1,',
+      },
+    ],
     killers: [FILE_TEST],
   },
   {

@@ -77,13 +77,8 @@ export const FILE_MUTANTS: readonly Mutant[] = [
   ]),
   mutant('S74, S71', "files: the sender's retention is kept", STATE, [
     IMPORT,
-    `META_KEYS.counts];`,
-    `META_KEYS.counts, META_KEYS.retention];`,
-  ]),
-  mutant('S74, S9', 'files: unfinished sweeps are forgotten', STATE, [
-    IMPORT,
-    `, META_KEYS.sweeping,`,
-    `,`,
+    `META_KEYS.index];`,
+    `META_KEYS.index, META_KEYS.retention];`,
   ]),
   mutant('S74', 'files: a defrag does not end the transfer', STATE, [
     'store/state/retained/wanted-passes.ts',

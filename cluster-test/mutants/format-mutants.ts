@@ -3,13 +3,11 @@ import { test, type Mutant } from './mutant';
 
 const RELEASE = 'raft/transport/peer-release.ts';
 const WRITES = 'store/replica/proposals/client-writes.ts';
-const BATCH = 'store/state/apply/stage-batch.ts';
 const EXEMPTION = 'apiserver/storage/quota-exemption.ts';
 
 const KILLERS = {
   [RELEASE]: 'raft/transport/peer-release',
   [WRITES]: 'store/replica/proposals/client-writes',
-  [BATCH]: 'store/state/sweep/stored-position',
   [EXEMPTION]: 'apiserver/full-store',
 } as const;
 
@@ -20,17 +18,11 @@ function mutant(name: string, rule: string, [file, old, next]: Change): Mutant {
   return { name: `format: ${name}`, rule, patches: [{ file, old, new: next }], killers };
 }
 
-/** The release check, the layout and the quota exemption. */
+/** The release check and the quota exemption. */
 export const FORMAT_MUTANTS: readonly Mutant[] = [
   mutant('a peer without a run passes', 'N13', [RELEASE, '&& expectsRun', '&& false']),
   mutant('every transport expects a run', 'N13', [RELEASE, ' && expectsRun', '']),
   mutant('any release number passes', 'N13', [RELEASE, 'isCompatibleRelease(number)', 'true']),
-  mutant('a batch leaves the layout as it is', 'S60', [
-    BATCH,
-    'Math.max(base.schema, needed)',
-    'base.schema',
-  ]),
-  mutant('a batch lowers the layout', 'S60', [BATCH, 'Math.max(base.schema, needed)', 'needed']),
   mutant('the exemption is logged without an alarm', 'S59', [WRITES, ' && this.#isFull()', '']),
   mutant('a large request gets no mark', 'S25', [WRITES, 'isLargeTxn(body.txn)', 'false']),
   mutant('a step of a deletion may add any amount', 'S59', [EXEMPTION, '= 4 * 1024', '= Infinity']),

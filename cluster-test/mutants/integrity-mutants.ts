@@ -28,18 +28,6 @@ export const INTEGRITY_MUTANTS: readonly Mutant[] = [
     killers: [test('store/replica/maintenance/state-comparison')],
   },
   {
-    name: 'the scrubber does not miss keys that are gone',
-    rule: 'S7',
-    patches: [
-      {
-        file: 'store/state/integrity/scrub.ts',
-        old: `    if (found !== expected) {`,
-        new: `    if (found === undefined) {`,
-      },
-    ],
-    killers: [test('store/replica/maintenance/member-jobs')],
-  },
-  {
     name: 'LevelDB opens tables that nobody has checked',
     rule: 'S7',
     patches: [

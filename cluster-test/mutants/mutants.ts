@@ -9,8 +9,10 @@ import { FILE_MUTANTS } from './file-mutants';
 import { FORMAT_MUTANTS } from './format-mutants';
 import { HEAL_MUTANTS } from './heal-mutants';
 import { HISTORY_MUTANTS } from './history-mutants';
+import { INDEX_MUTANTS } from './index-mutants';
 import { INTEGRITY_MUTANTS } from './integrity-mutants';
 import { JUDGE_MUTANTS } from './judge-mutants';
+import { LARGE_DELETE_MUTANTS } from './large-delete-mutants';
 import { LEASE_MUTANTS } from './lease-mutants';
 import { LOG_MUTANTS } from './log-mutants';
 import type { Mutant } from './mutant';
@@ -23,7 +25,6 @@ import { RETAINED_MUTANTS } from './retained-mutants';
 import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
 import { STORE_MUTANTS } from './store-mutants';
-import { SWEEP_MUTANTS } from './sweep-mutants';
 import { THREAD_MUTANTS } from './thread-mutants';
 import { TLS_MUTANTS } from './tls-mutants';
 import { UNVERIFIED_MUTANTS } from './unverified-mutants';
@@ -41,7 +42,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...THREAD_MUTANTS,
   ...STORE_MUTANTS,
   ...LEASE_MUTANTS,
-  ...SWEEP_MUTANTS,
+  ...INDEX_MUTANTS,
+  ...LARGE_DELETE_MUTANTS,
   ...RETAINED_MUTANTS,
   ...OVERLAY_MUTANTS,
   ...HOT_RANGE_MUTANTS,

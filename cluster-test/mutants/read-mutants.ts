@@ -1,15 +1,12 @@
-/** Bugs in linearizable reads, and in reads of the past. */
-import { cluster, sim, storage, test, type Mutant } from './mutant';
+/** Bugs in linearizable reads. */
+import { cluster, sim, test, type Mutant } from './mutant';
 
 const READS = test('raft/core/read-index');
 const SCRIPTS = test('raft/core/scripts');
 const LEASE_READS = test('raft/node/stall');
 const LEASE_READ = test('store/replica/lease-read');
-const PAST = 'store/state/read/past';
-const PAST_READS = test('store/state/read/past-reads');
-const RANGE_READER = test('store/state/read/range-reader');
 
-/** Mutants of ReadIndex, lease reads and lists at an older revision. */
+/** Mutants of ReadIndex and lease reads. */
 export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: '9 reads are answered before a commit in the term',
@@ -130,69 +127,5 @@ export const READ_MUTANTS: readonly Mutant[] = [
       },
     ],
     killers: [test('store/replica/snapshots/snapshot')],
-  },
-  {
-    name: 'a past count trusts a revision log that has lost a record',
-    rule: 'S7',
-    patches: [
-      {
-        file: 'store/state/read/logged-changes.ts',
-        old: 'return next.main === to',
-        new: 'return true',
-      },
-    ],
-    killers: [RANGE_READER],
-  },
-  {
-    name: 'the change index answers for revisions before a sweep',
-    rule: 'S9',
-    patches: [{ file: `${PAST}/change-index.ts`, old: 'this.#floor = sweep.main;', new: '' }],
-    killers: [RANGE_READER],
-  },
-  {
-    name: 'the change index names versions that were replaced after the view',
-    rule: 'S30',
-    patches: [
-      { file: `${PAST}/change-segment.ts`, old: ' || this.#isAfter(first, upTo)', new: '' },
-    ],
-    killers: [RANGE_READER, storage()],
-  },
-  {
-    name: 'a scan of the history ends with its first chunk',
-    rule: 'S30',
-    patches: [{ file: `${PAST}/history-scan.ts`, old: 'length < count', new: 'length <= count' }],
-    killers: [PAST_READS, storage()],
-  },
-  {
-    name: 'a key that a batch deletes and creates again counts as never deleted',
-    rule: 'S30',
-    patches: [
-      {
-        file: 'store/mvcc/staged-state.ts',
-        old: 'staged.wasDeleted ||= wasDeleted',
-        new: 'staged.wasDeleted = wasDeleted',
-      },
-    ],
-    killers: [PAST_READS],
-  },
-  {
-    name: 'a restart forgets that keys were deleted before it',
-    rule: 'S30',
-    patches: [
-      {
-        file: 'store/mvcc/blocks/count-index.ts',
-        old: `...unknownBlock(start, revision)`,
-        new: `...unknownBlock(start, 0 * revision)`,
-      },
-    ],
-    killers: [storage()],
-  },
-  {
-    name: 'merged blocks of the count index forget that keys were deleted',
-    rule: 'S30',
-    patches: [
-      { file: 'store/mvcc/blocks/count-index.ts', old: 'inheritRevisions(left, right);', new: '' },
-    ],
-    killers: [storage()],
   },
 ];

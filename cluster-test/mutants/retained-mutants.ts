@@ -8,22 +8,10 @@ type Row = readonly [name: string, file: string, old: string, changed: string];
 
 const OF_STATE: readonly Row[] = [
   [
-    'a sweep drops retained values',
-    'store/state/sweep/sweep-slice.ts',
-    `previous }, slice.removableBelow);`,
-    `previous }, applied.compactRevision);`,
-  ],
-  [
-    'a delete that an older release has swept in part is offered',
+    'history that a run without retention has removed is offered',
     'store/state/retained/open-retained.ts',
-    `!equalBytes(sweepMark, stored.sweepMark)`,
-    `!equalBytes(sweepMark, sweepMark)`,
-  ],
-  [
-    'history that an older release has removed in part is offered',
-    'store/state/retained/open-retained.ts',
-    `isWhole ? 0 : compactRevision`,
-    `0`,
+    `Math.max(stored.releasedRevision, compactDone - 1)`,
+    `stored.releasedRevision`,
   ],
   [
     'the history of a received snapshot is offered',
@@ -34,15 +22,15 @@ const OF_STATE: readonly Row[] = [
   [
     'the oldest retained change is removed',
     HISTORY,
-    `retainedRevision + 1,`,
-    `retainedRevision + 2,`,
+    `retainedRevision: this.retainedRevision }`,
+    `retainedRevision: this.retainedRevision + 1 }`,
   ],
   ['an erasure is not synced', HISTORY, `revision, { sync: true })`, `revision)`],
   [
     'a backup has the retained history',
-    'store/state/snapshot/state-export.ts',
-    `view.compactRevision > FIRST_REVISION`,
-    `false`,
+    'store/state/snapshot/open-exports.ts',
+    `content === 'retained' ? 'retained' : 'compact'`,
+    `'retained'`,
   ],
 ];
 
@@ -51,12 +39,6 @@ const OF_MEMBER: readonly Row[] = [
   ['retained history takes any share of the quota', RELEASE, `QUOTA_SHARE * quotaBytes, `, ``],
   ['retained history does not give way to data', RELEASE, `, room,`, `,`],
   ['retained history does not give way to the disk', RELEASE, `, diskRoom)`, `)`],
-  [
-    'retained history counts against the quota',
-    'store/replica/maintenance/space-keeper.ts',
-    `(await retainer.size.hiddenBytes())`,
-    `0`,
-  ],
   [
     'undelete asks the member that reaches least far',
     'runtime/undelete/retained.ts',

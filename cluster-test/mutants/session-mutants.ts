@@ -72,7 +72,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
   {
     name: 'session: a repeat is evaluated on the present state',
     rule: 'S54',
-    patches: patch('store/state/read/read-txn.ts', `budget.get(key, at)`, `budget.get(key)`),
+    patches: patch('store/state/read/read-txn.ts', `budget.get(key, at, `, `budget.get(key, 0, `),
     killers: [RESULTS, sim()],
   },
   {

@@ -35,9 +35,9 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     rule: 'S7',
     patches: [
       {
-        file: 'store/state/snapshot/state-restore.ts',
-        old: `      compactRevision: revision,`,
-        new: `      compactRevision: this.#check.header.applied.compactRevision,`,
+        file: 'store/state/snapshot/restore-writer.ts',
+        old: `keepsHistory ? saved.compactRevision : revision,`,
+        new: `saved.compactRevision,`,
       },
     ],
     killers: [RESTORE],

@@ -1,11 +1,10 @@
 /** Bugs in the store's state machine. */
-import { cluster, sim, storage, test, type Mutant } from './mutant';
+import { cluster, sim, test, type Mutant } from './mutant';
 
 const STATE = test('store/state/state-store');
 const LAYOUT = test('store/state/layout');
 const RECOVERY = test('store/state/recovery');
 const SNAPSHOT = test('store/state/snapshot/snapshot');
-const COUNTS = test('store/state/read/key-counter');
 const HUB = test('store/watch/watch-hub');
 const KV = test('store/replica/kv');
 const CLUSTER = test('store/replica/cluster');
@@ -47,47 +46,24 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'S30',
     patches: [
       {
-        file: 'store/mvcc/compaction-plan.ts',
-        old: `return revisionBounds(NAMESPACE.revisionLog, compactDone, compactRevision);`,
-        new: `return revisionBounds(NAMESPACE.revisionLog, compactDone, compactRevision + 1);`,
+        file: 'store/state/compactor.ts',
+        old: `history.countFrom(target)`,
+        new: `history.countFrom(target + 1)`,
       },
     ],
     killers: [STATE, LAYOUT, KV, sim()],
   },
   {
-    name: '21b compaction removes the version that a change made, not the one it superseded',
+    name: '21b compaction removes the version that a change made too',
     rule: 'S30',
     patches: [
       {
-        file: 'store/mvcc/compaction-plan.ts',
-        old: `historyKey(key, previousMain, previousSub)`,
-        new: `historyKey(key, change.main, change.sub)`,
+        file: 'store/mvcc/key-index/history-queue.ts',
+        old: `if (this.#flagsOf(id) < HAS_DELETE) continue;`,
+        new: ``,
       },
     ],
     killers: [STATE, LAYOUT, KV, sim()],
-  },
-  {
-    name: '22 the revision at open is that of the newest key',
-    rule: 'S23',
-    patches: [
-      {
-        file: 'store/state/open.ts',
-        old: `  const installed = readInstalled(engine);\n`,
-        new:
-          `  const installed = readInstalled(engine);\n` +
-          `  const current = await readAll(engine, namespaceBounds(NAMESPACE.current));\n` +
-          `  const newest = current.map(\n` +
-          `    ({ key, value }) => decodeCurrent(engine.location, key, value).keyValue.modRevision,\n` +
-          `  );\n` +
-          `  Object.assign(applied, { revision: Math.max(1, ...newest) });\n`,
-      },
-      {
-        file: 'store/state/open.ts',
-        old: `  decodeApplied,\n`,
-        new: `  decodeApplied,\n  decodeCurrent,\n`,
-      },
-    ],
-    killers: [RECOVERY, STATE, sim()],
   },
   {
     name: '23 a watcher moves on when its queue is full',
@@ -208,8 +184,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/mvcc/checked-record.ts',
-        old: `if (crc32(body, crc32(key)) === stored) return body;`,
-        new: `if (stored >= 0) return body;`,
+        old: `if (crc32(body, crc32(key)) === recordCrc(value)) return body;`,
+        new: `if (recordCrc(value) >= 0) return body;`,
       },
     ],
     killers: [STATE, RECOVERY, LAYOUT],
@@ -219,9 +195,9 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'S24',
     patches: [
       {
-        file: 'store/mvcc/write-txn.ts',
-        old: `    if (previous !== undefined) {\n      putSuperseded(`,
-        new: `    if (previous !== undefined && sub > 0) {\n      putSuperseded(`,
+        file: 'store/mvcc/key-index/key-index.ts',
+        old: `    numbers[at * ENTRY_NUMBERS + HISTORY] = id;\n`,
+        new: ``,
       },
     ],
     killers: [STATE, LAYOUT, KV, sim()],
@@ -263,36 +239,12 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: 'R43',
     patches: [
       {
-        file: 'store/mvcc/snapshot-content.ts',
-        old: `  lease: 'all',`,
-        new: `  lease: 'none',`,
+        file: 'store/state/snapshot/state-export.ts',
+        old: `      yield chunk;`,
+        new: `      yield chunk.filter(({ key }) => key[0] !== NAMESPACE.lease);`,
       },
     ],
     killers: [SNAPSHOT],
-  },
-  {
-    name: 'the index of counts does not hear of deleted keys',
-    rule: 'store 2.3',
-    patches: [
-      {
-        file: 'store/state/read/key-counter.ts',
-        old: `this.change(id, record === undefined ? -1 : 0);`,
-        new: `this.change(id, 0);`,
-      },
-    ],
-    killers: [COUNTS, storage()],
-  },
-  {
-    name: 'a count of the past leaves out what was deleted since',
-    rule: 'store 2.3',
-    patches: [
-      {
-        file: 'store/state/read/past/past-count.ts',
-        old: `type === 'delete' ? -1`,
-        new: `type === 'delete' ? 0`,
-      },
-    ],
-    killers: [COUNTS, storage()],
   },
   {
     name: 'without the strict checks, an unstarted learner is promoted',
