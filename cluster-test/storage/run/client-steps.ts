@@ -37,7 +37,9 @@ export async function unlessExplained<T>(
     const isExplained =
       (world.isDamaged && hasCode(error, 'STORE_CORRUPT')) ||
       (member.hasLackedDescriptors && hasCode(error, 'STORE_OVERLOADED')) ||
-      (mayFill && hasCode(error, 'STORE_STOPPED') && String(error).includes('store that is full')) ||
+      (mayFill &&
+        hasCode(error, 'STORE_STOPPED') &&
+        String(error).includes('store that is full')) ||
       (member.isStopped && hasCode(error, 'STORE_STOPPED'));
     if (!isExplained) throw error;
     return undefined;
