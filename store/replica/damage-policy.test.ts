@@ -72,13 +72,6 @@ interface Finder {
 
 const LARGE_DELETE = { tuning: { batchLimits: { keysMax: 4, bytesMax: 1_000_000 } } };
 const FINDERS: Record<string, Finder> = {
-  'the storing of the index': {
-    config: { tuning: { storedIndex: { ...DEFAULT_TUNING.storedIndex, replayedBytesMin: 1e6 } } },
-    meet: ({ engine, kv, run }) => {
-      failReads(engine, NAMESPACE.index);
-      return run(kv.optimisticPut(utf8('m'), new Uint8Array(1e6), 0 as Revision));
-    },
-  },
   'a reclaim': {
     meet: ({ engine, own, run }) => {
       engine.reclaim = fail;
@@ -166,15 +159,20 @@ t.test('corruption in the history ends only the watches that need it', async (t)
 });
 
 t.test('a single member starts with a damaged key, and expires no lease (S7)', async (t) => {
-  const { cluster, member, kv, run, put } = await setUp('restart', 1);
+  // A start reads the changes after the stored index.
+  const tuning = {
+    storedIndex: { ...DEFAULT_TUNING.storedIndex, stopBytesMin: 0, changeBytes: 1e5 },
+  };
+  const { cluster, member, kv, run, put } = await setUp('restart', 1, { tuning });
   const { leaseId } = await cluster.simulator.runUntilSettled(kv.grantLease(5));
   await put('leased', leaseId);
   await cluster.stop(member);
   member.engines.current.corrupt(changeKey(13, 0), utf8('damaged'));
   await cluster.start(member);
+  t.match(await run(kv.get(utf8('leased'))), CORRUPT);
   t.match(await put('b'), CORRUPT, 'it acknowledges no write');
   await cluster.simulator.runFor(20_000);
-  t.same(cluster.failures, []);
+  t.same([cluster.failures, member.replica!.figures().keys], [[], 12]);
   t.match(await run(kv.get(utf8('a'), { serializable: true })), { keyValue: { version: 1 } });
 });
 

@@ -144,38 +144,41 @@ t.test('reads, writes, backups and other watches see a large delete at once (S9)
   t.equal(backup.revision, revision + 1);
 });
 
-t.test('members with one record for a delete agree with one that has many, through crashes (S2, S9)', async (t) => {
-  const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1_000 };
-  const { cluster, simulator, first, kv, run, fill } = await setUp(t, 3, {
-    retention,
-    tuning: { ...SMALL.tuning, flushEntries: 20 },
-  });
-  await cluster.stop(first);
-  await cluster.start(first, { tuning: { batchLimits: { keysMax: 1e6, bytesMax: 1e9 } } });
-  for (let round = 0; round < 12; round++) {
-    await fill(30);
-    const victim = cluster.members[1 + (round % 2)]!;
-    if (round % 3 === 0) cluster.kill(victim);
-    await run(write(kv, deletion(round % 2 === 0 ? 'a' : 'a11'), put(`b${round}`)));
-    await simulator.runFor(round % 4);
-    if (round % 3 === 1) cluster.powerCut([victim]);
-    await fill(round % 3 === 0 ? 60 : 3);
-    if (victim.replica === undefined) await cluster.start(victim);
-    await simulator.runFor(2_000);
-  }
-  await simulator.runFor(15_000);
-  const states = await run(
-    Promise.all(
-      cluster.members.map(async ({ replica }) => ({
-        hash: await replica!.kv.historyHash(0 as Revision),
-        keys: (await replica!.kv.list(prefix(''), { serializable: true })).keyValues.length,
-        alarms: (await replica!.status()).alarms,
-      })),
-    ),
-  );
-  t.strictSame(states[0]?.alarms, []);
-  t.strictSame(states.slice(1), [states[0], states[0]]);
-});
+t.test(
+  'members with one record for a delete agree with one that has many, through crashes (S2, S9)',
+  async (t) => {
+    const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1_000 };
+    const { cluster, simulator, first, kv, run, fill } = await setUp(t, 3, {
+      retention,
+      tuning: { ...SMALL.tuning, flushEntries: 20 },
+    });
+    await cluster.stop(first);
+    await cluster.start(first, { tuning: { batchLimits: { keysMax: 1e6, bytesMax: 1e9 } } });
+    for (let round = 0; round < 12; round++) {
+      await fill(30);
+      const victim = cluster.members[1 + (round % 2)]!;
+      if (round % 3 === 0) cluster.kill(victim);
+      await run(write(kv, deletion(round % 2 === 0 ? 'a' : 'a11'), put(`b${round}`)));
+      await simulator.runFor(round % 4);
+      if (round % 3 === 1) cluster.powerCut([victim]);
+      await fill(round % 3 === 0 ? 60 : 3);
+      if (victim.replica === undefined) await cluster.start(victim);
+      await simulator.runFor(2_000);
+    }
+    await simulator.runFor(15_000);
+    const states = await run(
+      Promise.all(
+        cluster.members.map(async ({ replica }) => ({
+          hash: await replica!.kv.historyHash(0 as Revision),
+          keys: (await replica!.kv.list(prefix(''), { serializable: true })).keyValues.length,
+          alarms: (await replica!.status()).alarms,
+        })),
+      ),
+    );
+    t.strictSame(states[0]?.alarms, []);
+    t.strictSame(states.slice(1), [states[0], states[0]]);
+  },
+);
 
 t.test('a member knows its number of keys before it serves', async (t) => {
   const { cluster, first, fill } = await setUp(t, 1);
@@ -186,7 +189,10 @@ t.test('a member knows its number of keys before it serves', async (t) => {
 });
 
 t.test('a large delete raises no alarm, also after a restart (S27)', async (t) => {
-  const { cluster, simulator, first, kv, run, fill } = await setUp(t, 1, { ...SMALL, quotaBytes: 1e6 });
+  const { cluster, simulator, first, kv, run, fill } = await setUp(t, 1, {
+    ...SMALL,
+    quotaBytes: 1e6,
+  });
   const putsSucceed = async (seconds: number) => {
     for (let i = 0; i < seconds; i++) {
       await simulator.runFor(1_000);

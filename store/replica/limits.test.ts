@@ -258,6 +258,7 @@ function storeOf(count: number, bytes = 0): ReplicatedStore {
         ranges: {
           count: () => Promise.resolve({ revision: NONE, count }),
           pause: () => Promise.resolve(),
+          get: (key: Uint8Array) => Promise.resolve({ keyValue: pairs[key[0]!] }),
           walk: (_range: unknown, _at: unknown, take: (pair: unknown) => boolean) =>
             Promise.resolve(pairs.every(take)),
         },

@@ -51,6 +51,7 @@ import type {
   WatchHandle,
 } from '../wire';
 import type { RetainedHistory } from '../retained';
+import { attachedKeys } from '../state';
 import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
 import { LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
@@ -248,7 +249,10 @@ export class ReplicatedStore implements ServedStore {
 
   async attachedKeys(leaseId: string, wanted?: KeySelection): Promise<readonly Uint8Array[]> {
     if (checkLeaseId(leaseId) !== undefined) return [];
-    return this.#checked(this.#options.state.current.attachedKeys(leaseId, wanted));
+    const { current } = this.#options.state;
+    // A check of permissions may see a committed batch early, and must not wait for its apply (S51).
+    if (wanted?.except !== undefined) return attachedKeys(current.index, leaseId, wanted);
+    return current.attachedKeys(leaseId, wanted);
   }
 
   leaseList(): Promise<LeaseList> {

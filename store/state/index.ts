@@ -1,6 +1,7 @@
 /** The replicated state on an engine: apply, reads, old events. */
 export type { Configuration, MemberTable } from '../mvcc';
 export type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
+export { attachedKeys } from './read/attached-keys';
 export { EventReader, type EventSlice } from './read/event-reader';
 export { TurnBudget } from './read/turn-budget';
 export { RangeReader } from './read/range-reader';

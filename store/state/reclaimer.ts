@@ -74,7 +74,8 @@ export class Reclaimer {
     const { engine, isClosed } = this.#options;
     const { location } = engine;
     const changes = changeBounds(0, mode === 'reclaim' ? below : undefined);
-    for (const range of [changes, namespaceBounds(NAMESPACE.index)]) await this.run(range, mode, options);
+    for (const range of [changes, namespaceBounds(NAMESPACE.index)])
+      await this.run(range, mode, options);
     if (mode === 'reclaim') return !isClosed();
     // LevelDB reports a failed merge only at the next write, which then moves the engine (S66).
     await this.deleteUnpinned();

@@ -72,7 +72,7 @@ export async function withLocalKeys(
 ): Promise<LeaseTimeToLive> {
   if (!withKeys) return timeToLive();
   await store.currentRevision();
-  // Taken in the same turn as the view from which the keys are read.
+  // The keys are those of this revision, or of a batch that is being applied.
   const revision = store.localRevision();
   const keys = await store.attachedKeys(leaseId, page);
   const lease = await timeToLive();

@@ -10,6 +10,7 @@ import { assert } from '../../../base/assert';
 import { Serial } from '../../../base/async/serial';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Lessor } from '../../lease';
+import { attachedKeys } from '../../state';
 import type { ServedState } from '../replica-state';
 
 /** The work of a step, in bytes of keys: at most 1,000 keys, or 200 leases. */
@@ -86,8 +87,8 @@ export class LeaseExpirer {
       return;
     }
     try {
-      const step = due.slice(0, await this.#countFitting(due));
-      assert(step.length > 0 || signal.aborted, 'a step takes a lease, so that its round ends');
+      const step = due.slice(0, this.#countFitting(due));
+      assert(step.length > 0, 'a step takes a lease, so that its round ends');
       assert(step.length <= STEP_LEASES_MAX, 'a step is bounded', { leases: step.length });
       // A lease may have been renewed, or replaced under its id, since it fell due.
       const ending = step.filter((id) => lessor.deadlineMs(id) <= dueMs && mayExpire(id));
@@ -107,24 +108,15 @@ export class LeaseExpirer {
     this.schedule();
   }
 
-  /** Reads the keys of twice as many leases each time, so that few are read in vain. */
-  async #countFitting(due: readonly string[]): Promise<number> {
-    const { signal } = this.#options;
-    const countMax = Math.min(due.length, STEP_LEASES_MAX);
-    let count = 0;
+  /** It reads the index as it is, since a stalled apply must not delay an expiry. */
+  #countFitting(due: readonly string[]): number {
+    const { index } = this.#options.state.current;
     let total = 0;
-    while (count < countMax && total < STEP_COST && !signal.aborted) {
-      const next = due.slice(count, Math.min(2 * count + 1, countMax));
-      for (const cost of await Promise.all(next.map((leaseId) => this.#costOf(leaseId)))) {
-        total += cost;
-        if (total <= STEP_COST || count === 0) count += 1;
-      }
+    for (const [count, leaseId] of due.entries()) {
+      const keys = attachedKeys(index, leaseId, { bytesMax: STEP_COST });
+      total += keys.reduce((sum, key) => sum + KEY_COST + key.length, LEASE_COST);
+      if (total > STEP_COST) return Math.max(1, count);
     }
-    return count;
-  }
-
-  async #costOf(leaseId: string): Promise<number> {
-    const keys = await this.#options.state.current.attachedKeys(leaseId, { bytesMax: STEP_COST });
-    return keys.reduce((sum, key) => sum + KEY_COST + key.length, LEASE_COST);
+    return due.length;
   }
 }

@@ -28,7 +28,7 @@ function newLeader(...initial: readonly Lease[]) {
     auth: () => ({ isEnabled: false }),
     leases: () => leases.values(),
     lease: (id: string) => leases.get(id),
-    attachedKeys: () => Promise.resolve([]),
+    index: { keysOfLease: () => [] },
   };
   const keeper = new LeaseKeeper({
     clock,

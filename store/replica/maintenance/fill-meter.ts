@@ -34,6 +34,8 @@ export class FillMeter {
   /** Undefined if the state was replaced meanwhile. */
   async measure(): Promise<Fill | undefined> {
     const state = this.#state.current;
+    const { index } = state;
+    const earlierBytes = heldBytesOf(index);
     const fileBytes = await state.sizeBytes();
     if (state !== this.#state.current) return undefined;
     if (state !== this.#measured) {
@@ -41,10 +43,10 @@ export class FillMeter {
       this.#reclaimedBytes = -Infinity;
       this.#density = 1;
     }
-    const { index } = state;
     // Dead records only add to the files, so the least ratio since the last pass is the best.
     const earlier = this.deadBytesMax > 0 ? this.#density : 1;
-    this.#density = Math.min(earlier, (fileBytes + 1) / (heldBytesOf(index) + 1));
+    const heldBytes = Math.min(earlierBytes, heldBytesOf(index));
+    this.#density = Math.min(earlier, (fileBytes + 1) / (heldBytes + 1));
     const sizes = { index, usedBytes: state.usedBytes(), fileBytes, density: this.#density };
     return new Fill(sizes, this.#capacity);
   }

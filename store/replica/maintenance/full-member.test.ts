@@ -126,6 +126,7 @@ t.test('compressed data counts by its files, and removed records do not fill it'
   t.ok((await run(own().status())).databaseBytes < 800_000);
   for (let round = 0; round < 8; round++) {
     await fill(() => 'k100', 3, { bytes: 100_000 });
+    await wait(1);
     await compact();
     await wait(3);
   }
@@ -204,25 +205,6 @@ t.test('a slow backup ends only if it alone keeps the store full', async (t) => 
     if (isIndex) await t.rejects(read(), { code: 'STORE_STOPPED', message: /store that is full/ });
     else await t.resolves(read());
   }
-});
-
-t.test('a defrag waits five minutes for a slow backup', async (t) => {
-  const { leader, run, wait, own, fill, remove, compact, slowBackup } = await setUp(t, 1, {});
-  const lines: string[] = [];
-  leader.onInfo = (message) => void lines.push(message);
-  await fill((n) => `k${n}`, 20, { bytes: 100_000 });
-  const read = await slowBackup();
-  await remove('k');
-  await compact();
-  await run(own().retained.erase());
-  for (let seconds = 0; seconds < 290; seconds += 10) {
-    await wait(10);
-    await read();
-  }
-  t.notOk(lines.includes('defragmented'));
-  await wait(20);
-  await t.rejects(read(), { message: /keeps a defrag from erasing/ });
-  t.ok(lines.includes('defragmented'));
 });
 
 t.test('on a tight disk, leases expire on time, and removed records are freed', async (t) => {

@@ -82,3 +82,16 @@ t.test('a scrub gives way to a defrag at once, and is repeated', async (t) => {
   await simulator.runFor(400_000);
   t.equal(onWhole.calls.length, 1);
 });
+
+t.test('a defrag waits five minutes for a backup', async (t) => {
+  const { simulator, store, churn } = await setUp(t);
+  const backup = store.export('backup');
+  await churn(3);
+  await simulator.runFor(400_000);
+  await store.retainer.erase();
+  await simulator.runFor(299_000);
+  t.ok(await backup.next(100));
+  await simulator.runFor(3_000);
+  await t.rejects(backup.next(100), { message: /keeps a defrag from erasing/ });
+  t.equal(store.compactor.compactDone, store.compactRevision());
+});

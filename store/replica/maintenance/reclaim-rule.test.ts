@@ -6,7 +6,13 @@ import { isWasteful, threatensQuota, type Waste } from './reclaim-rule';
 const MB = 1_000_000;
 
 /** Sizes in MB. */
-function waste({ held = 1_000, files = 1_000, dead = Infinity, density = 1, tight = false }): Waste {
+function waste({
+  held = 1_000,
+  files = 1_000,
+  dead = Infinity,
+  density = 1,
+  tight = false,
+}): Waste {
   return {
     index: { liveBytes: held * MB, history: { bytesFrom: () => 0 } } as never,
     usedBytes: held * MB,

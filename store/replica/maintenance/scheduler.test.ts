@@ -148,13 +148,6 @@ t.test('a stop leaves no timer, and nothing starts after it', async (t) => {
   t.equal(nextMs(), Infinity);
   t.same(
     NAMES.filter((name) => jobs[name].steps > 0),
-    [
-      'verification',
-      'compaction',
-      'reclaim',
-      'erasure',
-      'backlog',
-      'damageSearch',
-    ],
+    ['verification', 'compaction', 'reclaim', 'erasure', 'backlog', 'damageSearch'],
   );
 });

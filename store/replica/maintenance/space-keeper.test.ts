@@ -20,11 +20,19 @@ async function withFiles(name: string, fileBytes: number) {
   const write = (...success: Operation[]) =>
     simulator.runUntilSettled(kv.txn({ compare: [], success, failure: [] }));
   const put = { kind: 'put', value: new Uint8Array(1_000), leaseId: NO_ID } as const;
-  const puts = Array.from({ length: 100 }, (_, i) => ({ ...put, key: key(i), withPrevious: false }));
+  const puts = Array.from({ length: 100 }, (_, i) => ({
+    ...put,
+    key: key(i),
+    withPrevious: false,
+  }));
   await write(...puts);
   cluster.members[0]!.engines.current.sizeBytes = () => Promise.resolve(fileBytes);
   return async (count: number): Promise<void> => {
-    await write({ kind: 'deleteRange', range: { start: key(0), end: key(count) }, withPrevious: false });
+    await write({
+      kind: 'deleteRange',
+      range: { start: key(0), end: key(count) },
+      withPrevious: false,
+    });
     const { revision } = await write(puts.at(-1)!);
     await simulator.runUntilSettled(kv.compact(revision));
     await simulator.runFor(3_000);

@@ -27,10 +27,15 @@ import {
   SnapshotMember,
   snapshotWorld,
 } from '../../test-support/snapshot-member';
+import { DEFAULT_TUNING } from '../../tuning';
 import { ReplicaState } from '../replica-state';
 
 const FILES = { tuning: { filesBytesMin: 0 } };
 const DELETE_ALL: CommandBody = { kind: 'deleteRange', range: ALL, withPrevious: false };
+/** A receiver of files reads only the changes after the stored index. */
+const ALWAYS_STORED = {
+  storedIndex: { ...DEFAULT_TUNING.storedIndex, replayedBytesMin: 20_000, replayedFactor: 0 },
+};
 const noPause = (): Promise<void> => Promise.resolve();
 
 async function sendsFiles({ applier }: SnapshotMember): Promise<boolean> {
@@ -70,9 +75,12 @@ t.test('LevelDB is sent at each step of a compaction, which then goes on', async
   const source = await open('source', 40);
   await source.apply(...Array.from({ length: 45 }, (_, i) => put(`key ${i}`, 'old')));
   await source.state.current.flush();
-  await source.apply(DELETE_ALL, put('key 7', 'new'), { kind: 'compact', revision: 19 as Revision });
+  await source.apply(DELETE_ALL, put('key 7', 'new'), {
+    kind: 'compact',
+    revision: 48 as Revision,
+  });
   const receivers: SnapshotMember[] = [];
-  for (let isMore = true; isMore; isMore = await source.state.current.compactSlice(3)) {
+  for (let isMore = true; isMore; isMore = await source.state.current.compactSlice(9)) {
     const away = await open(`away ${receivers.length}`, 8);
     receivers.push(away);
     await away.install(await source.send(away, 10_000));
@@ -110,7 +118,7 @@ t.test("the receiver keeps no record of the sender's engine", async (t) => {
 
 t.test('a small state, a fallback and a state under a corrupt alarm go as records', async (t) => {
   const source = await SnapshotMember.open(new MemoryEngineSet(), {
-    tuning: { filesBytesMin: 5_000 },
+    tuning: { filesBytesMin: 1_000 },
   });
   t.notOk(await sendsFiles(source));
   await applyAll(source, commands(new SeededRandom('size'), 100));
@@ -206,6 +214,8 @@ t.test('a request for an unchecked state finishes the check first (S75)', async 
 
 t.test('a state that fails its check is sent to no one, also after a restart (S75)', async (t) => {
   const { source, away } = await snapshotWorld('lost key', 150, FILES);
+  // The receiver would replay all changes, and so find the loss at once.
+  await source.state.current.indexStore.store();
   source.engines.current.corrupt(await recordKeyOf(source.engines.current, 'a'), undefined);
   await away.install(await source.send(away));
   const restarted = await SnapshotMember.open(away.engines.killed());
@@ -227,10 +237,10 @@ t.test('a stop ends the wait for the check', async (t) => {
 });
 
 /** A sole voter whose log is gone, and a learner that is added but not started. */
-async function growing(t: Test, more = {}) {
+async function growing(t: Test, more = {}, thresholds = {}) {
   const retention = { catchUpEntries: 0, releaseEveryEntries: 1, releaseEveryBytes: 1 };
   const snapshotStream = { chunkBytesMax: 500, chunksInFlight: 1, resumeMs: 2_000 };
-  const tuning = { ...FILES.tuning, flushEntries: 1 };
+  const tuning = { ...FILES.tuning, flushEntries: 1, ...thresholds };
   const config = { retention, snapshotStream, tuning, ...more };
   const cluster = new SimReplicas(t.name, 2, config, { initial: 1 });
   const [founder, member] = cluster.members as [SimMember, SimMember];
@@ -284,7 +294,10 @@ t.test('a sole voter with a damaged record stops sending, and both name the bloc
   founder.onWarn = member.onWarn = (message, fields) =>
     void causes.push(`${message}: ${String(fields?.['cause'])}`);
   await simulator.runFor(500);
-  founder.engines.current.corrupt(await recordKeyOf(founder.engines.current, 'key 30'), utf8('damaged'));
+  founder.engines.current.corrupt(
+    await recordKeyOf(founder.engines.current, 'key 30'),
+    utf8('damaged'),
+  );
   founder.engines.current.hasBadBlock = true;
   await cluster.start(member);
   await simulator.runFor(8_000);
@@ -337,7 +350,7 @@ t.test('a lost receiver pins no files, and then gets them again (S74)', async (t
 });
 
 t.test('a learner whose check fails stops, and is rebuilt from records (S7, S75)', async (t) => {
-  const { cluster, simulator, founder, member, until } = await growing(t);
+  const { cluster, simulator, founder, member, until } = await growing(t, {}, ALWAYS_STORED);
   const key = await recordKeyOf(founder.engines.current, 'key 7');
   const value = founder.engines.current.getSync(key);
   founder.engines.current.corrupt(key, undefined);

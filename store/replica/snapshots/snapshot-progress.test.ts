@@ -5,7 +5,6 @@ import type { LogFields } from '../../../base/ports/logger';
 import type { Revision } from '../../kv';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 
-/** The sender has an estimate after 16 MiB. */
 const KEYS = 50;
 const VALUE_BYTES = 500_000;
 
@@ -20,7 +19,7 @@ function recordProgress(member: SimMember): readonly LogFields[] {
 function checkProgress(t: Test, lines: readonly LogFields[]): void {
   const first = lines[0]!;
   const last = lines.at(-1)!;
-  t.same(Object.keys(first), ['bytes', 'bytesPerSecond'], 'no estimate yet');
+  t.same(Object.keys(first), ['bytes', 'bytesPerSecond', 'estimatedBytes', 'secondsLeft']);
   t.ok(lines.length < 10, 'not for each chunk');
   t.ok(Number(last['bytes']) > Number(first['bytes']));
   t.ok(Math.abs(Number(last['estimatedBytes']) / (KEYS * VALUE_BYTES) - 1) < 0.05);
@@ -29,7 +28,6 @@ function checkProgress(t: Test, lines: readonly LogFields[]): void {
 
 t.test('a member logs the bytes that it has received, with an estimate', async (t) => {
   const snapshotStream = { chunkBytesMax: 512 * 1024, chunksInFlight: 1 };
-  // The size of files is known from the start.
   const config = { snapshotStream, tuning: { filesBytesMin: Infinity } };
   const cluster = new SimReplicas('progress', 2, config, { initial: 1 });
   const { simulator, network } = cluster;
