@@ -16,6 +16,7 @@ export class Places {
   readonly #mains: number[] = [];
   readonly #subs: number[] = [];
   readonly #offsets: number[] = [];
+  readonly #lengths: number[] = [];
 
   /** Takes the records in order. `place` is called for a change, and returns its value's offset. */
   add(record: EngineEntry, place: (record: EngineEntry) => number): void {
@@ -24,9 +25,10 @@ export class Places {
     this.#mains.push(main);
     this.#subs.push(sub);
     this.#offsets.push(place(record));
+    this.#lengths.push(record.value.length);
   }
 
-  offsetOf({ main, sub }: Version): number {
+  find({ main, sub }: Version): readonly [offset: number, length: number] {
     let low = 0;
     for (let high = this.#mains.length; low < high;) {
       const at = (low + high) >>> 1;
@@ -35,7 +37,7 @@ export class Places {
       else high = at;
     }
     assert(this.#mains[low] === main, 'each indexed version has a place', { main, sub });
-    return this.#offsets[low] as number;
+    return [this.#offsets[low] as number, this.#lengths[low] as number];
   }
 }
 
@@ -83,13 +85,8 @@ function* endedChunks(backup: IndexedBackup, range: KeyRange): Generator<Version
 }
 
 function readVersion({ places, read }: IndexedBackup, version: Version): StoredVersion {
-  const { main, sub, bytes, endMain } = version;
-  const key = changeKey(main, sub);
-  const change = decodeChange(
-    'a snapshot',
-    key,
-    read(places.offsetOf(version), bytes - key.length),
-  );
+  const { main, sub, endMain } = version;
+  const change = decodeChange('a snapshot', changeKey(main, sub), read(...places.find(version)));
   assert(change.kind === 'put', 'a version is stored as a put', { main, sub });
   const { keyValue } = change;
   return endMain === Infinity ? { keyValue } : { keyValue, supersededMain: endMain };

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { readAll } from '../../../store/engine';
 import type { Kv, Operation } from '../../../store/kv';
-import { decodeHistory, NAMESPACE, namespaceBounds } from '../../../store/mvcc';
+import { decodeChange, NAMESPACE, namespaceBounds } from '../../../store/mvcc';
 import { at, put, remove } from '../../../store/state/test-support';
 import { SimReplicas } from '../../../store/test-support/sim-replicas';
 import { serveStatusOnly } from '../../../store/wire';
@@ -27,13 +27,14 @@ async function setUp(t: Test, size: number, config = {}) {
 
 t.test('counts across pages, and predicts what a compaction removes', async (t) => {
   const { cluster, kv, run, write, du } = await setUp(t, 1);
-  const storedHistory = async (): Promise<number> => {
+  const storedBytes = async (): Promise<number> => {
     await cluster.simulator.runFor(5_000);
     const all = await readAll(
       cluster.members[0]!.engines.current,
-      namespaceBounds(NAMESPACE.history),
+      namespaceBounds(NAMESPACE.change),
     );
-    const pairs = all.map(({ key, value }) => decodeHistory('', key, value).keyValue);
+    const changes = all.map(({ key, value }) => decodeChange('', key, value));
+    const pairs = changes.flatMap((change) => (change.kind === 'put' ? [change.keyValue] : []));
     return pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
   };
   for (let i = 10; i < 60; i++)
@@ -51,10 +52,10 @@ t.test('counts across pages, and predicts what a compaction removes', async (t) 
   );
   t.equal(report.largestKeys[0]?.key, 'b/hot');
   t.equal((await du({ prefix: 'a/3' })).total.historyVersions, 500);
-  const before = await storedHistory();
+  const before = await storedBytes();
   await run(kv.compact(revision));
   t.has(await du(), { compactableBytes: 0, total: { historyBytes: 25_000 } });
-  t.equal(before - (await storedHistory()), report.compactableBytes);
+  t.equal(before - (await storedBytes()), report.compactableBytes);
 });
 
 /** A store of three pages, and a scan that has `disturb` run before each of its pages. */

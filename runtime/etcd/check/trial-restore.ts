@@ -13,7 +13,7 @@ import type { Finding } from './finding';
 const MIB = 1024 ** 2;
 const SAMPLE_BYTES = 8 * MIB;
 /** The trial may share a disk with etcd, which must not run out of space. */
-const TRIAL_SPACE = { timesBackup: 4, extraBytes: 256 * MIB } as const;
+const TRIAL_SPACE = { timesBackup: 2, extraBytes: 256 * MIB } as const;
 
 /** What a trial needs besides the member's settings. */
 export interface TrialParts {
