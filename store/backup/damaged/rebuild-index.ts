@@ -17,9 +17,9 @@ import {
   indexPartKey,
   KeyIndex,
   META_KEYS,
-  Replay,
   subsOf,
   type IndexItems,
+  type StoredChange,
   type StoredPut,
 } from '../../mvcc';
 import type { Collected } from './collect';
@@ -65,8 +65,7 @@ export async function rebuildIndex(engine: KvEngine, collected: Collected): Prom
   const compactDone = counter(META_KEYS.compactDone);
   const cut = cutOf({ compactDone, baseRevision: counter(META_KEYS.baseRevision) });
   const stored = await loadIndex(engine, collected, cut);
-  // No change is above this cut, so the replay accepts any gap.
-  const replay = new Replay({ location, compactDone, baseRevision: Infinity }, stored?.index);
+  const index = stored?.index ?? new KeyIndex();
   const gaps: Gap[] = [];
   let next = { main: (stored?.revision ?? cut) + 1, sub: 0 };
   const skipTo = (main: number, sub: number): void => {
@@ -78,7 +77,7 @@ export async function rebuildIndex(engine: KvEngine, collected: Collected): Prom
   const bounds = changeBounds(stored === undefined ? 0 : next.main);
   for await (const { key, value } of recordsOf(engine, bounds)) {
     const change = decodeChange(location, key, value);
-    replay.add(change, key.length + value.length);
+    addChange(index, change, key.length + value.length);
     const { main, sub, isLast } = change;
     if (main < next.main) continue;
     skipTo(main, sub);
@@ -87,7 +86,7 @@ export async function rebuildIndex(engine: KvEngine, collected: Collected): Prom
   const revision = Math.max(collected.position.revision, next.main - (next.sub === 0 ? 1 : 0));
   skipTo(revision + 1, 0);
   const sparseUntil = stored === undefined && cut > FIRST_REVISION ? cut : 0;
-  return { index: replay.index, revision, sparseUntil, gaps };
+  return { index, revision, sparseUntil, gaps };
 }
 
 /** The live versions of `index` that `engine` lacks, by the {@link bytesId} of their keys. */
@@ -113,6 +112,13 @@ export async function findLostVersions(
     if (version?.pair.createRevision === change.keyValue.createRevision) version.older = change;
   }
   return lost;
+}
+
+/** Unlike `Replay`, it accepts a change that does not find what it replaced. */
+function addChange(index: KeyIndex, change: StoredChange, bytes: number): void {
+  if (change.kind === 'put') index.put(change.keyValue, change.sub, bytes);
+  else if (change.kind === 'delete') index.delete(change.key, change, bytes);
+  else Array.from(index.deleteRange(change, bytes));
 }
 
 /** An index below the cut is one that a lost block has replaced. */

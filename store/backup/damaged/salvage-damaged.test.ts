@@ -107,7 +107,7 @@ async function mergeUnverified(copy: MemberCopy): Promise<void> {
 
 t.test('after random damage, all that the report does not name is exact', async (t) => {
   const given = process.env['SEED'];
-  const seeds = given ? [given] : Array.from({ length: isLongRun ? 100 : 2 }, (_, n) => String(n));
+  const seeds = given ? [given] : Array.from({ length: isLongRun ? 100 : 2 }, (_, n) => `${n + 5}`);
   const outcomes = { complete: 0, ranges: 0, all: 0, failed: 0 };
   for (const seed of seeds) {
     const random = new SeededRandom(seed);
