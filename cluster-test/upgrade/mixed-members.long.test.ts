@@ -235,15 +235,15 @@ t.test('a leader asks once to upgrade a member that needs a snapshot', { skip },
 
 t.test('a member that has missed a new secret forms a quorum in every mix', { skip }, async (t) => {
   const released = releasedCommand(LAST_RELEASE);
-  const { members, run } = await plan(t, 3);
-  const [first, second, third] = members as Three;
-  let [ahead, other, behind] = members.map((member) => run(released, member));
-  await ahead!.ready(() => post(first, 'kv/put', KEY));
-  await enable(first);
   for (const [ofAhead, ofBehind] of [
     [released, CURRENT],
     [CURRENT, released],
   ] as const) {
+    const { members, run, workspace } = await plan(t, 3);
+    const [first, second, third] = members as Three;
+    const [ahead, other, behind] = members.map((member) => run(released, member));
+    await ahead!.ready(() => post(first, 'kv/put', KEY));
+    await enable(first);
     await behind!.ready(() => asRoot(third, 'kv/put', KEY));
     await other!.ready(() => asRoot(second, 'kv/put', KEY));
     await behind!.kill('SIGTERM');
@@ -251,8 +251,8 @@ t.test('a member that has missed a new secret forms a quorum in every mix', { sk
     await asRoot(first, 'auth/disable', {});
     await post(first, 'auth/enable', {});
     for (const program of [ahead!, other!]) await program.kill('SIGTERM');
-    [ahead, behind] = [run(ofAhead, first), run(ofBehind, third)];
-    await t.resolves(behind.ready(() => asRoot(third, 'kv/put', KEY)));
-    other = run(released, second);
+    run(ofAhead, first);
+    await t.resolves(run(ofBehind, third).ready(() => asRoot(third, 'kv/put', KEY)));
+    await workspace.close();
   }
 });

@@ -80,7 +80,10 @@ t.test('only a program of this release converts a directory (S60)', { skip }, as
   await t.rejects(openStore({ directory, holdFormat: true }), /"holdFormat" cannot be honoured/);
   const inDirectory = `--data-dir=${directory}`;
   t.match(await outputOf(KEELSON, 'kv', 'get', 'key0', inDirectory), 'value');
-  await t.rejects(outputOf(KEELSON, 'kv', 'put', 'a', 'b', inDirectory), /a command does not convert/);
+  await t.rejects(
+    outputOf(KEELSON, 'kv', 'put', 'a', 'b', inDirectory),
+    /a command does not convert/,
+  );
   await outputOf(KEELSON, 'verify', directory);
   await outputOf(KEELSON, 'snapshot', 'restore', directory, `--data-dir=${join(root, 'copy')}`);
   await write(released, 1);

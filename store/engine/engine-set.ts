@@ -79,6 +79,8 @@ export interface EngineSet {
    * files for inspection. Only the most recent corrupt engine is kept.
    */
   putAside(): Promise<void>;
+  /** The free space of its disk that nothing counts on (S78). */
+  spareBytes?(): Promise<number>;
   /** What the set has on disk beside the engine at `location`. */
   otherFiles?(location: string): Promise<OtherFiles>;
   /** From now on, the active engine's writes wait while they lack space or descriptors. */

@@ -103,7 +103,7 @@ async function convert(
   }
   translator.finish();
   await options.onRead?.();
-  await needs.check(old, options.indexBytes);
+  await needs.check(old, await engines.spareBytes?.(), options.indexBytes);
   const engine = await engines.create();
   const writer = new StateWriter(engine, tuning);
   const indexWriter = new BulkWriter(engine, tuning);

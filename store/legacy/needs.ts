@@ -33,8 +33,8 @@ export class Needs {
     if (change !== undefined || isCopied) this.#writtenBytes += bytes + RECORD_BYTES;
   }
 
-  /** Throws unless the new state fits beside `old`, and its index within `indexBytesMax`. */
-  async check(old: KvEngine, indexBytesMax = Infinity): Promise<void> {
+  /** Throws unless the new state fits into `spareBytes`, and its index into `indexBytesMax`. */
+  async check(old: KvEngine, spareBytes = Infinity, indexBytesMax = Infinity): Promise<void> {
     if (this.#indexBytes > indexBytesMax) {
       const limit = mebibytes(memoryFor(this.#indexBytes));
       const problem =
@@ -45,7 +45,7 @@ export class Needs {
     const compression = Math.min(1, (await old.sizeBytes()) / Math.max(1, this.readBytes));
     const stateBytes = SIZE_MARGIN * compression * this.#writtenBytes;
     const neededBytes = stateBytes + Math.min(stateBytes, MERGE_BYTES);
-    const missingBytes = neededBytes - ((await old.space?.spareBytes()) ?? Infinity);
+    const missingBytes = neededBytes - spareBytes;
     if (missingBytes <= 0) return;
     const problem =
       `a second copy needs ${mebibytes(neededBytes)} of disk space while it is written. Free ` +

@@ -8,18 +8,20 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { equalBytes } from '../../../base/encoding/bytes';
+import { RealClock, RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { MemoryEngine, MemoryEngineSet, type EngineEntry } from '../../../store/engine';
-import { FreeSpace } from '../../../store/engine/free-space';
+import { OverlayEngineSet, type EngineSet } from '../../../store/engine';
+import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { hasLegacyLayout, LegacySnapshotCheck, upgradeSnapshot } from '../../../store/legacy';
 import { OLD_NAMESPACE } from '../../../store/legacy/records';
 import { META_KEYS, NAMESPACE, putDamaged, putInstalled } from '../../../store/mvcc';
 import { putMetaCounter, RecordWriter, type RecordSink } from '../../../store/mvcc';
 import { SnapshotCheck } from '../../../store/state';
 import { Bench, CONF } from '../../../store/state/test-support';
-import { tuningWith } from '../../../store/tuning';
+import { DEFAULT_TUNING, tuningWith } from '../../../store/tuning';
 import { unpack } from '../frozen/archive';
-import { convert, describeState, enginesWith, expectSame, recordsOf } from './states';
+import { convert, describeState, enginesWith, expectSame, fill, recordsOf } from './states';
 
 interface Frozen {
   /** Keys and values in hex. */
@@ -141,24 +143,31 @@ t.test('a state that is marked as corrupt, or is of another cluster, stays', asy
 });
 
 t.test('without enough space or memory it changes nothing, and says how much', async (t) => {
-  const engines = await enginesWith(records);
-  const operations: string[] = [];
-  engines.beforeChange = (operation) => void operations.push(operation);
-  await t.rejects(convert(engines, { indexBytes: 1_000 }), {
+  const root = t.testdir();
+  const disk = new RealDisk(root);
+  t.teardown(() => disk.close());
+  const withEngines = async <T>(use: (engines: EngineSet) => Promise<T>): Promise<T> => {
+    const options = { clock: new RealClock(), limits: DEFAULT_TUNING.overlay };
+    const engines = new OverlayEngineSet(new LevelEngineSet({ disk, root }), options);
+    return use(engines).finally(() => engines.close());
+  };
+  await withEngines(async (engines) => fill(await engines.open(), records));
+  await t.rejects(
+    withEngines((engines) => convert(engines, { indexBytes: 1_000 })),
+    { code: 'STORE_NO_SPACE', message: /its keys needs 1 MiB of memory.* Run it with 64 MiB/ },
+  );
+  let freeBytes = 14 * 2 ** 20;
+  disk.freeBytes = () => Promise.resolve(freeBytes);
+  await t.rejects(withEngines(convert), {
     code: 'STORE_NO_SPACE',
-    message: /index of its keys needs 1 MiB of memory.* Run it with 64 MiB/,
+    message: /needs 1 MiB of disk space.* Free 3 MiB more.* Nothing was changed/,
   });
-  let freeBytes = 1_000;
-  const space = new FreeSpace({ freeBytes: async () => freeBytes, writesBytes: () => 2 ** 24 });
-  Object.assign(engines.current, { space });
-  await t.rejects(convert(engines), {
-    code: 'STORE_NO_SPACE',
-    message: /needs 1 MiB of disk space.* Free 17 MiB more.* Nothing was changed/,
-  });
-  t.strictSame(operations, ['open', 'open']);
-  await expectUnchanged(engines);
-  freeBytes += 17 * 2 ** 20;
-  await expectWhole(engines);
+  t.strictSame((await disk.list('state')).toSorted(), ['1', 'CURRENT-STATE']);
+  const found = await withEngines(async (engines) => recordsOf(await engines.open()));
+  expectSame('records', found, records);
+  freeBytes += 3 * 2 ** 20;
+  t.notOk(await withEngines((engines) => convert(engines).then(hasLegacyLayout)));
+  t.strictSame((await disk.list('state')).toSorted(), ['2', 'CURRENT-STATE']);
 });
 
 t.test('the records that describe the member survive, and the check is done', async (t) => {

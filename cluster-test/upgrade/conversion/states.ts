@@ -3,6 +3,7 @@ import { deepStrictEqual } from 'node:assert';
 import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { MemoryEngineSet, readAll, type EngineEntry, type KvEngine } from '../../../store/engine';
+import type { EngineSet } from '../../../store/engine';
 import type { WatchEvent } from '../../../store/kv';
 import { openCurrentLayout, type ConversionOptions } from '../../../store/legacy';
 import type { StateStore } from '../../../store/state';
@@ -30,20 +31,25 @@ export function recordsOf(engine: KvEngine): Promise<EngineEntry[]> {
   return readAll(engine, { start: EMPTY_BYTES });
 }
 
-/** Durably writes records into the active engine of an empty set. */
+/** Durably writes records. */
+export function fill(engine: KvEngine, records: readonly EngineEntry[]): Promise<void> {
+  const batch = engine.batch();
+  for (const { key, value } of records) batch.put(key, value);
+  return batch.write({ sync: true });
+}
+
+/** Fills the active engine of an empty set. */
 export async function enginesWith(
   records: readonly EngineEntry[],
   engines = new MemoryEngineSet(),
 ): Promise<MemoryEngineSet> {
-  const batch = engines.current.batch();
-  for (const { key, value } of records) batch.put(key, value);
-  await batch.write({ sync: true });
+  await fill(engines.current, records);
   return engines;
 }
 
 /** Opens the engine as a start does. */
 export function convert(
-  engines: MemoryEngineSet,
+  engines: EngineSet,
   options: Partial<ConversionOptions> = {},
 ): Promise<KvEngine> {
   return openCurrentLayout(engines, { clusterId: CLUSTER, clock: new ManualClock(), ...options });

@@ -201,6 +201,10 @@ export class LevelEngineSet implements EngineSet {
     }
   }
 
+  spareBytes(): Promise<number> {
+    return this.#space.spareBytes();
+  }
+
   otherFiles(location: string): Promise<OtherFiles> {
     return this.#directories.otherThan(generationAt({ location }));
   }

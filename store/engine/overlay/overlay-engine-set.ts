@@ -78,6 +78,10 @@ export class OverlayEngineSet implements EngineSet {
     await this.#base.putAside();
   }
 
+  async spareBytes(): Promise<number> {
+    return (await this.#base.spareBytes?.()) ?? Infinity;
+  }
+
   async otherFiles(location: string): Promise<OtherFiles> {
     return (await this.#base.otherFiles?.(location)) ?? { temporary: [], kept: [] };
   }

@@ -10,7 +10,7 @@ import { RaftNode } from '../../../raft';
 import { MemoryEngineSet } from '../../engine';
 import { isStoreError } from '../../errors';
 import type { MemberStatus, Revision } from '../../kv';
-import { corrupt } from '../../mvcc';
+import { corrupt, META_KEYS, putMetaCounter, RecordWriter } from '../../mvcc';
 import type { ReplicaConfig } from '../replica-options';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 
@@ -84,6 +84,23 @@ t.test('a corrupt state is rebuilt from a peer at the next start (S7)', async (t
     await cluster.start(member);
     t.ok((await statusOf(cluster, member)).rebuiltMs > 0, 'that is remembered');
     t.same(cluster.failures, []);
+  }
+});
+
+t.test('an old state is converted, or rebuilt if it is corrupt (S7, S60)', async (t) => {
+  // Without keys, the layouts have the same records. With keys, the old one lacks them all.
+  for (const keys of [0, 5]) {
+    const cluster = await withKeys('old layout', 3, keys);
+    const member = await follower(cluster);
+    await cluster.stop(member);
+    const batch = (await member.engines.open()).batch();
+    putMetaCounter(new RecordWriter(), batch, META_KEYS.schema, 3);
+    await batch.write({ sync: true });
+    await cluster.start(member);
+    const counted = await cluster.simulator.runUntilSettled(member.disk.readFile('unproven.json'));
+    t.equal(counted, undefined, 'a conversion resets the count of crashed starts');
+    t.equal((await statusOf(cluster, member)).rebuiltMs > 0, keys > 0);
+    t.ok(await areEqual(cluster));
   }
 });
 
