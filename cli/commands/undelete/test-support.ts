@@ -53,7 +53,7 @@ class HastyClock extends RealClock {
   }
 }
 
-/** Holds back each watch's events until it asks for progress, as a large delete's sweep can. */
+/** Holds back each watch's events until it asks for progress, as a large delete can. */
 export function delayWatches(kv: Pick<TxnKv, 'watch'>): void {
   const start = kv.watch.bind(kv);
   kv.watch = (...call) => {

@@ -27,16 +27,20 @@ function misapply(t: Test, member: SimMember, value: string): void {
   const apply = Reflect.get(prototype, 'apply');
   const { location } = member.engines.current;
   let isDone = false;
-  t.capture(prototype, 'apply', function (this: StateStore, entries, confState) {
-    const changed = entries.map((entry) => {
-      const { command } = entry;
-      if (isDone || this.reclaimer.location !== location || command?.kind !== 'txn') return entry;
-      isDone = true;
-      const success = command.txn.success.map((put) => ({ ...put, value: utf8(value) }));
-      return { ...entry, command: { ...command, txn: { ...command.txn, success } } };
-    });
-    return apply.call(this, changed, confState);
-  });
+  t.capture(
+    prototype,
+    'apply',
+    function (this: StateStore, ...[entries, confState]: Parameters<StateStore['apply']>) {
+      const changed = entries.map((entry) => {
+        const { command } = entry;
+        if (isDone || this.reclaimer.location !== location || command?.kind !== 'txn') return entry;
+        isDone = true;
+        const success = command.txn.success.map((put) => ({ ...put, value: utf8(value) }));
+        return { ...entry, command: { ...command, txn: { ...command.txn, success } } };
+      });
+      return apply.call(this, changed, confState);
+    },
+  );
 }
 
 /** Engines that hold what those of another member hold. */

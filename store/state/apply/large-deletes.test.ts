@@ -235,7 +235,7 @@ t.test('removed bytes include keys, and values that alternate in size', async (t
     const before = await store.sizeBytes();
     await bench.apply({ kind: 'compact', revision: store.revision() });
     await settle(store);
-    const ratio = store.compactor.removedBytes / (before - (await store.sizeBytes()));
+    const ratio = store.index.history.removedBytes / (before - (await store.sizeBytes()));
     t.ok(ratio > 0.8 && ratio < 1.2, `${name}: ${ratio} of the real size`);
   }
 });

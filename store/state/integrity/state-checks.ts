@@ -14,8 +14,6 @@ export interface StateChecksOptions {
   readonly engine: KvEngine;
   readonly serial: ChoreQueue;
   readonly index: IndexReader;
-  /** See `Retainer.removableBelow`. */
-  readonly removableBelow: () => number;
   readonly isClosed: () => boolean;
   readonly export: () => StateExport;
 }
@@ -26,7 +24,6 @@ export class StateChecks {
   readonly received: ReceivedCheck;
   hasFailedScrub = false;
   readonly #options: StateChecksOptions;
-  readonly #scrubbed = new Set<StateExport>();
 
   constructor(options: StateChecksOptions) {
     this.#options = options;
@@ -39,12 +36,6 @@ export class StateChecks {
   /** See `KvEngine.damage`. */
   get engineDamage(): StoreError | undefined {
     return this.#options.engine.damage;
-  }
-
-  /** Whether a scrub keeps compacted history from being removed. */
-  get pinsRemoved(): boolean {
-    const removableBelow = this.#options.removableBelow();
-    return [...this.#scrubbed].some(({ view }) => view.pinnedRevision < removableBelow);
   }
 
   /** Verifies the files and all records, and gives the bytes read. An abort is `STORE_STOPPED`. */
@@ -84,11 +75,8 @@ export class StateChecks {
     const { engine, index } = this.#options;
     this.#throwIfReplaced();
     const source = this.#options.export();
-    this.#scrubbed.add(source);
     signal?.addEventListener('abort', () => source.close());
-    return scrubState(source, index, engine.location, pause).finally(() =>
-      this.#scrubbed.delete(source),
-    );
+    return scrubState(source, index, engine.location, pause);
   }
 
   /** The files of a replaced state are being deleted, which is not corruption. */

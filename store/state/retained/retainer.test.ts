@@ -128,12 +128,12 @@ t.test('the values of a compacted delete are kept until it is released', async (
   await settle(store);
   const events = await eventsOf(store, ALL, 8);
   t.equal(fromUtf8(events[5]!.previous!.value), 'value');
-  t.equal(store.compactor.removedBytes, 0);
+  t.equal(store.index.history.removedBytes, 0);
   store.retainer.timeline();
   await store.retainer.release(8);
   t.match(await outcome(eventsOf(store, ALL, 8)), { details: { compactRevision: 9 } });
   await settle(store);
-  t.ok(store.compactor.removedBytes > 0);
+  t.ok(store.index.history.removedBytes > 0);
 });
 
 t.test('a backup lacks what is retained', async (t) => {
