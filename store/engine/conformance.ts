@@ -2,7 +2,7 @@
 import type { Test } from 'tap';
 import { utf8, fromUtf8 } from '../../base/encoding/bytes';
 import { SeededRandom } from '../../base/ports/random';
-import { readAll, readValue, type EngineEntry, type KvEngine } from './engine';
+import { readAll, type EngineEntry, type KvEngine } from './engine';
 
 /** Makes engines for the suite. */
 export interface EngineFactory<Engine extends KvEngine> {
@@ -60,8 +60,7 @@ export async function engineConformance<Engine extends KvEngine>(
     await engine.reclaim({ start: utf8('a'), end: utf8('c') });
     await engine.reclaim({ start: utf8('a') });
     t.same(await dump(engine), { a: '1', c: '3' });
-    t.ok(snapshot.isIteratorBacked);
-    t.equal(text(await readValue(engine, utf8('b'), snapshot)), '2');
+    t.same(asObject(await readAll(engine, FROM_START, { snapshot })), { a: '1', b: '2', c: '3' });
     snapshot.close();
   });
 
@@ -95,18 +94,13 @@ export async function engineConformance<Engine extends KvEngine>(
     await put(engine, { a: '1', b: '2' });
     const snapshot = engine.snapshot();
     const iterator = engine.iterate(FROM_START);
-    const late = engine.getMany([utf8('a')], { snapshot });
+    const late = engine.getMany([utf8('a')]);
     const batch = engine.batch();
     batch.put(utf8('a'), utf8('new'));
     batch.delete(utf8('b'));
     batch.put(utf8('c'), utf8('3'));
     await batch.write();
-    t.equal(text(engine.getSync(utf8('a'), { snapshot })), '1');
     t.same((await late).map(text), ['1']);
-    t.same((await engine.getMany([utf8('b'), utf8('c')], { snapshot })).map(text), [
-      '2',
-      undefined,
-    ]);
     t.same(asObject(await readAll(engine, FROM_START, { snapshot })), { a: '1', b: '2' });
     t.same(asObject(await iterator.next(10)), { a: '1', b: '2' });
     await iterator.close();

@@ -83,14 +83,13 @@ t.test('a long scan of the memory engine takes turns, and a short one does not',
   t.same(turnsAfterChunks, [0, 0, 1, 2, 3]);
 });
 
-t.test('a lookup of many keys in memory takes a turn, but only from a snapshot', async (t) => {
+t.test('a lookup of many keys in memory takes a turn, and a page does not', async (t) => {
   let turns = 0;
   const engine = new MemoryEngine({ turn: () => void (turns += 1) });
-  const keys = Array.from({ length: 32 }, (_, key) => utf8(String(key)));
-  await engine.getMany(keys);
-  await engine.getMany(keys.slice(0, 1), { snapshot: engine.snapshot() });
+  const keys = Array.from({ length: 1_000 }, (_, key) => utf8(String(key)));
+  await engine.getMany(keys.slice(0, 501));
   t.equal(turns, 0);
-  await engine.getMany(keys, { snapshot: engine.snapshot() });
+  await engine.getMany(keys);
   t.equal(turns, 1);
 });
 

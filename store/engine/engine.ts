@@ -22,19 +22,12 @@ export interface EngineEntry {
   readonly value: Uint8Array;
 }
 
-/** A point-in-time view. It pins memory and disk space until it is closed. */
+/** A point-in-time view for scans. It pins memory and disk space until it is closed. */
 export interface EngineSnapshot {
-  /**
-   * Any write or flush may replace the engine's own snapshot with an iterator (S64). It is then
-   * slower, and has no `getSync`.
-   */
-  readonly isIteratorBacked: boolean;
-  /** The engine shares this thread, and yields in `getMany`. A long read must avoid `getSync`. */
-  readonly takesTurns?: boolean;
   close(): void;
 }
 
-/** Options of every engine read. */
+/** Options of a scan. */
 export interface EngineReadOptions {
   /** Read from this snapshot instead of the latest state. */
   readonly snapshot?: EngineSnapshot | undefined;
@@ -98,7 +91,7 @@ export interface KvEngine {
   readonly flushBlocker?: Promise<void> | undefined;
   /** Set while merges are so far behind that large writes are about to be slowed. */
   readonly isBehind?: boolean | undefined;
-  /** Set after a start, while a read may have to verify whole files (S72). See `allowsSync`. */
+  /** Set after a start, while a read may have to verify whole files (S72), so `getSync` is slow. */
   readonly isVerifying?: boolean | undefined;
   /**
    * Corruption that the engine has found by itself. Reads of other data still work. Writes may stay
@@ -108,12 +101,9 @@ export interface KvEngine {
   /** Set for the engine in use of a member, whose background work must spare the disk (S78). */
   readonly space?: SpareSpace | undefined;
   /** Reads a value synchronously; undefined if absent. For point reads of a few microseconds. */
-  getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined;
+  getSync(key: Uint8Array): Uint8Array | undefined;
   /** Values in the order of the keys. */
-  getMany(
-    keys: readonly Uint8Array[],
-    options?: EngineReadOptions,
-  ): Promise<readonly (Uint8Array | undefined)[]>;
+  getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   /** Iterates over the state at the time of the call, or over the given snapshot. */
   iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator;
   batch(): EngineBatch;
@@ -152,21 +142,6 @@ export interface KvEngine {
   sizeBytes(range?: EngineRange): Promise<number>;
   /** May be called twice. Does not flush. */
   close(): Promise<void>;
-}
-
-/** Whether `getSync` is available and quick. Otherwise a read that can wait uses `getMany`. */
-export function allowsSync(engine: KvEngine, snapshot: EngineSnapshot | undefined): boolean {
-  return snapshot?.isIteratorBacked !== true && engine.isVerifying !== true;
-}
-
-/** Reads one value from a snapshot, even an iterator-backed one. */
-export async function readValue(
-  engine: KvEngine,
-  key: Uint8Array,
-  snapshot: EngineSnapshot | undefined,
-): Promise<Uint8Array | undefined> {
-  if (allowsSync(engine, snapshot)) return engine.getSync(key, { snapshot });
-  return (await engine.getMany([key], { snapshot }))[0];
 }
 
 /** Writes keys as they are, present or not, which puts them into the next table. */

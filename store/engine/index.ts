@@ -3,10 +3,8 @@
  * imported by `bin` and tests alone.
  */
 export {
-  allowsSync,
   chunksOf,
   readAll,
-  readValue,
   writeAgain,
   type EngineBatch,
   type EngineEntry,
@@ -29,4 +27,3 @@ export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memor
 export { MemoryEngineSet } from './memory-engine-set';
 export { OverlayEngine } from './overlay/overlay-engine';
 export { OverlayEngineSet } from './overlay/overlay-engine-set';
-export { mergeChunks, type Chunks } from './merge-chunks';

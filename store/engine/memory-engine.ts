@@ -32,8 +32,8 @@ const CHANGE_OVERHEAD_BYTES = 48;
 /** A scan yields only after this many pairs, which is more than a page of a list. */
 const PAIRS_BEFORE_TURNS = 2_000;
 
-/** A `getMany` of this many keys yields. A watch's groups grow, so only a long catch-up does. */
-const KEYS_FOR_TURN = 16;
+/** A `getMany` of this many keys yields, which is more than a page of a list too. */
+const KEYS_FOR_TURN = 512;
 
 /** Called before each batch becomes visible. A throw simulates a crash at that point. */
 export type WriteObserver = (batch: { readonly length: number; readonly sync: boolean }) => void;
@@ -55,17 +55,9 @@ export interface MemoryEngineOptions {
 
 class MemorySnapshot implements EngineSnapshot {
   readonly pairs: ReadonlyPairs;
-  readonly takesTurns: boolean;
-  readonly #isIteratorBacked: () => boolean;
 
-  constructor(pairs: ReadonlyPairs, isIteratorBacked: () => boolean, takesTurns: boolean) {
+  constructor(pairs: ReadonlyPairs) {
     this.pairs = pairs;
-    this.takesTurns = takesTurns;
-    this.#isIteratorBacked = isIteratorBacked;
-  }
-
-  get isIteratorBacked(): boolean {
-    return this.#isIteratorBacked();
   }
 
   close(): void {
@@ -82,10 +74,6 @@ export class MemoryEngine implements KvEngine {
   readonly #gate: EngineGate | undefined;
   readonly #turn: MemoryEngineOptions['turn'];
   #pairs: Pairs;
-  /** Snapshots become iterator-backed as in LevelDB, so that tests meet their restrictions. */
-  #writes = 0;
-  #flushedWrites = 0;
-  /** The state that survives a power cut, and the batches written since. */
   #durable: Pairs;
   #unsynced: (readonly Change[])[] = [];
   #unflushedBytes = 0;
@@ -156,28 +144,19 @@ export class MemoryEngine implements KvEngine {
     return true;
   }
 
-  getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
-    assert(
-      options.snapshot?.isIteratorBacked !== true,
-      'an iterator-backed snapshot is read asynchronously',
-    );
-    return this.#pairsOf(options).get(key);
+  getSync(key: Uint8Array): Uint8Array | undefined {
+    return this.#pairs.get(key);
   }
 
-  async getMany(
-    keys: readonly Uint8Array[],
-    options: EngineReadOptions = {},
-  ): Promise<readonly (Uint8Array | undefined)[]> {
+  async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    const values = keys.map((key) => this.#pairs.get(key));
     // A real engine reads in another thread, so callers must not expect a result in the same turn.
-    const pairs = options.snapshot === undefined ? this.#pairs.snapshot() : this.#pairsOf(options);
-    // Apply and compaction read without a snapshot, and every write would wait with them.
-    const isLong = options.snapshot !== undefined && keys.length >= KEYS_FOR_TURN;
-    await (isLong ? this.#turn?.() : undefined);
-    return keys.map((key) => pairs.get(key));
+    await (keys.length >= KEYS_FOR_TURN ? this.#turn?.() : undefined);
+    return values;
   }
 
   iterate(range: EngineRange, options: EngineReadOptions = {}): EngineIterator {
-    const pairs = options.snapshot === undefined ? this.#pairs.snapshot() : this.#pairsOf(options);
+    const pairs = this.#pairsOf(options);
     const { start: from, end: to } = range;
     const entries = pairs.entries({ from, to });
     let pairsRead = 0;
@@ -226,7 +205,6 @@ export class MemoryEngine implements KvEngine {
         this.#onWrite?.({ length: changes.length, sync });
         applyChanges(this.#pairs, changes);
         this.#unsynced.push(changes);
-        this.#writes += 1;
         this.#unflushedBytes += bytes;
         if (sync) this.#makeDurable();
         await Promise.resolve();
@@ -235,16 +213,13 @@ export class MemoryEngine implements KvEngine {
   }
 
   snapshot(): EngineSnapshot {
-    const writes = this.#writes;
-    const isIteratorBacked = (): boolean => writes < this.#flushedWrites;
-    return new MemorySnapshot(this.#pairs.snapshot(), isIteratorBacked, this.#turn !== undefined);
+    return new MemorySnapshot(this.#pairs.snapshot());
   }
 
   async flush(onRoom: () => void = () => undefined): Promise<void> {
     await this.#wait('flush');
     this.#makeDurable();
     this.#unflushedBytes = 0;
-    this.#flushedWrites = this.#writes;
     onRoom();
     await this.#wait('flush');
   }
@@ -291,7 +266,7 @@ export class MemoryEngine implements KvEngine {
   }
 
   #pairsOf({ snapshot }: EngineReadOptions): ReadonlyPairs {
-    if (snapshot === undefined) return this.#pairs;
+    if (snapshot === undefined) return this.#pairs.snapshot();
     assert(snapshot instanceof MemorySnapshot, 'a snapshot is used on the engine it came from');
     return snapshot.pairs;
   }

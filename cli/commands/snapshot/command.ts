@@ -70,8 +70,8 @@ function registerSalvage(snapshot: Command): void {
       'Save what is readable of a stopped, corrupt member.\n\n' +
         "DIR is a member's directory, the --data-dir of `keelson etcd`, or that of a cluster " +
         'with one member. It stays unchanged. FILE becomes a snapshot without history, for ' +
-        '`keelson snapshot restore`. The command lists the key ranges that may be missing or ' +
-        'outdated, and needs room for twice the current data beside FILE.',
+        '`keelson snapshot restore`. The command lists the keys that may be missing or ' +
+        "outdated, and needs room for twice the member's state beside FILE.",
     )
     .option('--allow-auth-off', 'save it without authentication if the damage has lost that')
     .option('--force', 'replace FILE if it exists')

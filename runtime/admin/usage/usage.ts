@@ -5,7 +5,6 @@ import { RealClock } from '../../../base/node';
 import type { Clock } from '../../../base/ports/clock';
 import { hasAlarm } from '../../../store/alarm';
 import type { OnProgress } from '../../../store/backup/progress';
-import { mergeChunks, type Chunks } from '../../../store/engine';
 import { isStoreError, storeError } from '../../../store/errors';
 import type { KeyRange, MemberStatus, Revision } from '../../../store/kv';
 import { sizeOf, type SizesPage, type VersionSize } from '../../../store/version-size';
@@ -14,6 +13,7 @@ import type { StoreAccess } from '../../client/store-access';
 import type { BackupVersions } from '../backup-versions';
 import { withListedName } from '../named-status';
 import { rejectDenied } from '../status';
+import { mergeChunks, type Chunks } from './merge-chunks';
 import { tally, type UsageQuery, type UsageSummary } from './tally';
 
 /** The output of `keelson du --json`. */

@@ -20,7 +20,7 @@ import {
 } from '../../command';
 import { asRange, isInRange } from '../../key-range';
 import type { KeyValue, Operation, Revision } from '../../kv';
-import { changeKey } from '../../mvcc';
+import { changeKey, META_KEYS, putMetaCounter, RecordWriter } from '../../mvcc';
 import {
   damageAtRandom,
   edit,
@@ -107,7 +107,7 @@ async function mergeUnverified(copy: MemberCopy): Promise<void> {
 
 t.test('after random damage, all that the report does not name is exact', async (t) => {
   const given = process.env['SEED'];
-  const seeds = given ? [given] : Array.from({ length: isLongRun ? 100 : 2 }, (_, n) => `${n + 5}`);
+  const seeds = given ? [given] : Array.from({ length: isLongRun ? 100 : 2 }, (_, n) => String(n));
   const outcomes = { complete: 0, ranges: 0, all: 0, failed: 0 };
   for (const seed of seeds) {
     const random = new SeededRandom(seed);
@@ -319,10 +319,10 @@ t.test('a replayed command is in doubt if it needs what is lost', (t) => {
   }
   const byValue = {
     target: 'value',
-    result: 'equal',
+    operator: 'equal',
     range: { key: keyOf(1) },
     value: EMPTY_BYTES,
-  };
+  } as const;
   const needsValue = {
     'compares the revision of a lost value': [false, swap(1)],
     'compares a lost value': [true, { kind: 'txn', txn: { ...swap(1).txn, compare: [byValue] } }],
@@ -331,7 +331,7 @@ t.test('a replayed command is in doubt if it needs what is lost', (t) => {
   for (const [name, [isInDoubt, command]] of Object.entries(needsValue)) {
     const doubts = new Doubts();
     doubts.values.add(asRange({ key: keyOf(1) }));
-    doubts.follow(command as Command, 1, false);
+    doubts.follow(command as CommandBody as Command, 1, false);
     t.equal(doubts.hasKeys, isInDoubt, name);
   }
   const doubts = Object.assign(new Doubts(), { users: true });
@@ -386,6 +386,21 @@ t.test('a damaged state stores its index when it closes', async (t) => {
   const salvaged = await new MemberCopy(writer.root).salvage();
   t.same(unreported(member, salvaged), []);
   t.match(salvaged.report.ranges, { length: 1, 0: { start: keyOf(100), cause: 'unreadable' } });
+});
+
+t.test('an older layout is converted first, and a newer one is refused', async (t) => {
+  for (const [layout, message] of [
+    [4, /The layout is old/],
+    [6, /unsupported layout version 6/],
+  ] as const) {
+    const writer = await newMember();
+    const batch = writer.engine.batch();
+    putMetaCounter(new RecordWriter(), batch, META_KEYS.schema, layout);
+    await batch.write();
+    await writer.merge();
+    await writer.stop();
+    await t.rejects(new MemberCopy(writer.root).salvage(), message);
+  }
 });
 
 t.test('a lost position or a vanished key does not go unnoticed', async (t) => {

@@ -216,15 +216,12 @@ class LevelEngine implements OpenedLevel {
     this.#coverage.isFilled = this.#unverified === undefined;
   }
 
-  getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
-    return this.#reads.getSync(key, options);
+  getSync(key: Uint8Array): Uint8Array | undefined {
+    return this.#reads.getSync(key);
   }
 
-  getMany(
-    keys: readonly Uint8Array[],
-    options?: EngineReadOptions,
-  ): ReturnType<KvEngine['getMany']> {
-    return this.#reads.getMany(keys, options);
+  getMany(keys: readonly Uint8Array[]): ReturnType<KvEngine['getMany']> {
+    return this.#reads.getMany(keys);
   }
 
   iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator {

@@ -116,20 +116,15 @@ export class OverlayEngine implements KvEngine {
     return this.base.space;
   }
 
-  getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
-    const moment = this.#momentOf(options);
-    const change = findChange(moment, key);
-    if (change !== undefined) return valueOf(change);
-    return this.base.getSync(key, { snapshot: moment.base?.snapshot });
+  getSync(key: Uint8Array): Uint8Array | undefined {
+    const change = findChange(this.#momentOf(), key);
+    return change === undefined ? this.base.getSync(key) : valueOf(change);
   }
 
-  async getMany(
-    keys: readonly Uint8Array[],
-    options?: EngineReadOptions,
-  ): Promise<readonly (Uint8Array | undefined)[]> {
-    const moment = this.#momentOf(options);
+  async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    const moment = this.#momentOf();
     const changes = keys.map((key) => findChange(moment, key));
-    const values = await this.base.getMany(keys, { snapshot: moment.base?.snapshot });
+    const values = await this.base.getMany(keys);
     return changes.map((change, at) => (change === undefined ? values[at] : valueOf(change)));
   }
 

@@ -45,10 +45,6 @@ export class OverlaySnapshot implements EngineSnapshot, Moment {
     this.base = base.retain();
   }
 
-  get isIteratorBacked(): boolean {
-    return this.base.snapshot.isIteratorBacked;
-  }
-
   close(): void {
     if (!this.#isClosed) this.base.release();
     this.#isClosed = true;

@@ -227,8 +227,8 @@ t.test('S8 reads and snapshots match a model, and the base holds a prefix', asyn
       }
       const inRange = each.expected.filter(([key]) => key! >= start && key! < end);
       check(round, found, inRange);
-      const value = engine.getSync(utf8(start), each);
-      const pair = each.expected.find(([key]) => key === start);
+      const value = engine.getSync(utf8(start));
+      const pair = expected.find(([key]) => key === start);
       check(round, value && fromUtf8(value), pair?.[1]);
     }
     const stored = await pairs(base);

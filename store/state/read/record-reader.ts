@@ -6,7 +6,7 @@ import { runSteps, waitFor, type Steps } from '../../../base/async/steps';
 import { equalBytes } from '../../../base/encoding/bytes';
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
-import { allowsSync, chunksOf, type KvEngine } from '../../engine';
+import { chunksOf, type KvEngine } from '../../engine';
 import { isCorruption } from '../../errors';
 import type { KeyValue } from '../../kv';
 import { changeKey, corrupt, decodeChange, describeKey } from '../../mvcc';
@@ -49,7 +49,7 @@ export class RecordReader {
   }
 
   *one(name: RecordName): Steps<KeyValue> {
-    if (allowsSync(this.#options.engine, undefined)) return this.readSync(name);
+    if (this.#options.engine.isVerifying !== true) return this.readSync(name);
     return (yield* this.all([name]))[0] as KeyValue;
   }
 
@@ -58,7 +58,7 @@ export class RecordReader {
     const { engine, tuning, clock, unwritten } = this.#options;
     const { syncRecords = tuning.lookups.syncRecords } = this.#options;
     const endMs = (clock?.monotonicMs() ?? 0) + tuning.lookups.syncMs;
-    let isSync = names.length <= syncRecords && allowsSync(engine, undefined);
+    let isSync = names.length <= syncRecords && engine.isVerifying !== true;
     let bytes = 0;
     const pairs = new Array<KeyValue>(names.length);
     const rest: Wanted[] = [];

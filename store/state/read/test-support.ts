@@ -26,9 +26,9 @@ export class TripCounter extends ReadCounter {
   }
 
   override async getMany(
-    ...[keys, options]: Parameters<KvEngine['getMany']>
+    ...[keys]: Parameters<KvEngine['getMany']>
   ): ReturnType<KvEngine['getMany']> {
-    const values = super.getMany(keys, options);
+    const values = super.getMany(keys);
     if (keys.length > 0) await this.#trip();
     return values;
   }

@@ -26,29 +26,21 @@ export class LevelReads {
     this.#parts = parts;
   }
 
-  getSync(key: Uint8Array, options: EngineReadOptions = {}): Uint8Array | undefined {
+  getSync(key: Uint8Array): Uint8Array | undefined {
     this.#parts.damaged?.rejectGet(key);
-    const read = (): Uint8Array | undefined =>
-      options.snapshot === undefined
-        ? this.#parts.database.getSync(key)
-        : this.#parts.snapshots.read(options.snapshot, (each) => each.getSync(key));
+    const read = (): Uint8Array | undefined => this.#parts.database.getSync(key);
     const pending = this.#pending;
     return this.#unlessClosed(pending ? () => readAdmittedSync(pending, key, read) : read);
   }
 
-  async getMany(
-    keys: readonly Uint8Array[],
-    options: EngineReadOptions = {},
-  ): Promise<readonly (Uint8Array | undefined)[]> {
+  async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
     for (const key of keys) this.#parts.damaged?.rejectGet(key);
+    const read = (): Promise<readonly (Uint8Array | undefined)[]> =>
+      this.#parts.snapshots.read(undefined, (each) => each.getMany(keys));
     try {
       const pending = this.#pending;
-      return await (pending
-        ? this.#parts.snapshots.hold(options.snapshot, (each) =>
-            readAdmitted(pending, keys, () => each.getMany(keys)),
-          )
-        : this.#parts.snapshots.read(options.snapshot, (each) => each.getMany(keys)));
+      return await (pending ? readAdmitted(pending, keys, read) : read());
     } catch (error) {
       throw this.#parts.translate(error);
     }

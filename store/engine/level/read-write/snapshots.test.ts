@@ -3,10 +3,11 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Level } from 'level';
 import t, { type Test } from 'tap';
-import { fromUtf8, keyAfter, utf8 } from '../../../../base/encoding/bytes';
+import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealDisk } from '../../../../base/node';
 import { SeededRandom } from '../../../../base/ports/random';
 import { readAll, type KvEngine } from '../../engine';
+import type { LevelSnapshot } from './snapshots';
 import { CacheCoverage } from './table-cache';
 import { openLevelEngine } from '../level-engine';
 import { LevelFiles } from '../level-files';
@@ -47,7 +48,7 @@ t.test('no reader makes a merge keep old versions (S64)', async (t) => {
     t.equal(fromUtf8((await iterator.next(9))[0]!.value), 'first');
   }
   await engine.close();
-  await t.rejects(engine.getMany([KEY], { snapshot }), { code: 'STORE_STOPPED' });
+  await t.rejects(engine.getMany([KEY]), { code: 'STORE_STOPPED' });
 });
 
 t.test(
@@ -56,7 +57,7 @@ t.test(
     const engine = await setUp(t).open({ writeBufferBytes: 1_000_000 });
     const snapshot = engine.snapshot();
     for (const value of VERSIONS.slice(0, 3)) await put(engine, [KEY], value);
-    t.ok(snapshot.isIteratorBacked);
+    t.ok((snapshot as LevelSnapshot).isIteratorBacked);
     await engine.close();
   },
 );
@@ -72,14 +73,13 @@ t.test('concurrent readers of an iterator-backed snapshot see its state', async 
     Promise.all([
       ...ranges.map((range) => readAll(engine, range, { snapshot })),
       readAll(engine, { start: keys[3]!, end: keys[9] }, { snapshot }),
-      engine.getMany([keys[5]!, keyAfter(keys[5]!), utf8('z'), keys[2]!], { snapshot }),
     ]).then((results) => JSON.stringify(results));
   const before = await read();
   const lastTwo = { start: keys.at(-2)!, end: utf8('l') };
   const begun = engine.iterate(lastTwo, { snapshot });
   await put(engine, [...keys, utf8('z')], utf8('new'));
   await engine.reclaim(ALL);
-  t.ok(snapshot.isIteratorBacked);
+  t.ok((snapshot as LevelSnapshot).isIteratorBacked);
   t.equal(await read(), before);
   t.same(
     (await begun.next(9)).map(({ value }) => fromUtf8(value)),
@@ -93,7 +93,7 @@ t.test('an iterator-backed snapshot reports a block that LevelDB cannot read (S7
   const engine = await open();
   await put(engine, [KEY, utf8('later')], new Uint8Array(100_000));
   await engine.flush();
-  const snapshots = [engine.snapshot(), engine.snapshot()];
+  const snapshot = engine.snapshot();
   const path = join(
     directory,
     (await readdir(directory)).find((name) => name.endsWith('.ldb'))!,
@@ -102,8 +102,7 @@ t.test('an iterator-backed snapshot reports a block that LevelDB cannot read (S7
   await put(engine, [utf8('z')], KEY);
   await engine.flush();
   const corrupt = { code: 'STORE_CORRUPT' };
-  await t.rejects(engine.getMany([KEY], { snapshot: snapshots[0] }), corrupt);
-  const iterator = engine.iterate({ start: KEY, end: utf8('l') }, { snapshot: snapshots[1] });
+  const iterator = engine.iterate({ start: KEY, end: utf8('l') }, { snapshot });
   await t.rejects(iterator.next(1), corrupt);
   await engine.close();
 });
@@ -119,7 +118,7 @@ t.test('no chunk of an iterator-backed snapshot lacks what LevelDB has skipped',
   await writeFile(path, (await readFile(path)).fill(0xff, 0, 16), { flag: 'r+' });
   await put(engine, [utf8('z')], KEY);
   await engine.flush();
-  t.ok(snapshot.isIteratorBacked);
+  t.ok((snapshot as LevelSnapshot).isIteratorBacked);
   await t.rejects(engine.iterate({ start: KEY }, { snapshot }).next(1), { code: 'STORE_CORRUPT' });
   await engine.close();
 });

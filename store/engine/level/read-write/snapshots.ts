@@ -28,8 +28,6 @@ const ignore = (): void => undefined;
 export class LevelSnapshot implements EngineSnapshot {
   readonly #database: Database;
   readonly #native: ReturnType<Database['snapshot']>;
-  /** Names the encodings, or `getSync` would copy the options to add them. */
-  readonly #getOptions: object;
   readonly #options: SnapshotOptions;
   readonly #onReleased: () => void;
   #cursor: LevelCursor | undefined;
@@ -39,7 +37,6 @@ export class LevelSnapshot implements EngineSnapshot {
     this.#options = options;
     this.#database = database;
     this.#native = database.snapshot();
-    this.#getOptions = { snapshot: this.#native, keyEncoding: 'view', valueEncoding: 'view' };
     this.#onReleased = onReleased;
   }
 
@@ -47,13 +44,9 @@ export class LevelSnapshot implements EngineSnapshot {
     return this.#cursor !== undefined;
   }
 
-  getSync(key: Uint8Array): Uint8Array | undefined {
-    assert(!this.isIteratorBacked, 'an iterator-backed snapshot is read asynchronously');
-    return this.#database.getSync(key, this.#getOptions);
-  }
-
   getMany(keys: readonly Uint8Array[]): Promise<Values> {
-    return this.#cursor?.getMany(keys) ?? this.#database.getMany([...keys], this.#getOptions);
+    assert(!this.isIteratorBacked, 'only a new snapshot serves lookups');
+    return this.#database.getMany([...keys], { snapshot: this.#native });
   }
 
   iterate(range: EngineRange): EngineIterator {
@@ -124,19 +117,6 @@ export class LevelSnapshots {
     assert(snapshot instanceof LevelSnapshot, 'a snapshot is used on the engine it came from');
     try {
       return begin(snapshot);
-    } finally {
-      if (given === undefined) snapshot.close();
-    }
-  }
-
-  /** Like {@link read}, for a read that waits before it begins. */
-  async hold<T>(
-    given: EngineSnapshot | undefined,
-    read: (snapshot: LevelSnapshot) => Promise<T>,
-  ): Promise<T> {
-    const snapshot = given ?? this.open();
-    try {
-      return await this.read(snapshot, read);
     } finally {
       if (given === undefined) snapshot.close();
     }

@@ -68,10 +68,6 @@ class HeldSnapshot implements EngineSnapshot {
     this.#release = release;
   }
 
-  get isIteratorBacked(): boolean {
-    return this.inner.isIteratorBacked;
-  }
-
   close(): void {
     this.inner.close();
     this.#release();
@@ -138,18 +134,12 @@ export class ReopeningEngine implements KvEngine {
     return this.#current.engine.verified(pause);
   }
 
-  getSync(key: Uint8Array, options?: EngineReadOptions): Uint8Array | undefined {
-    const held = heldOf(options);
-    if (held === undefined) return this.#current.engine.getSync(key);
-    return held.database.engine.getSync(key, { snapshot: held.inner });
+  getSync(key: Uint8Array): Uint8Array | undefined {
+    return this.#current.engine.getSync(key);
   }
 
-  getMany(
-    keys: readonly Uint8Array[],
-    options?: EngineReadOptions,
-  ): ReturnType<KvEngine['getMany']> {
-    const held = heldOf(options);
-    return this.#use((engine) => engine.getMany(keys, { snapshot: held?.inner }), held?.database);
+  getMany(keys: readonly Uint8Array[]): ReturnType<KvEngine['getMany']> {
+    return this.#use((engine) => engine.getMany(keys));
   }
 
   iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator {
@@ -331,7 +321,8 @@ export class ReopeningEngine implements KvEngine {
     this.#hold(failed)();
   }
 
-  async #use<T>(call: (engine: KvEngine) => Promise<T>, database = this.#current): Promise<T> {
+  async #use<T>(call: (engine: KvEngine) => Promise<T>): Promise<T> {
+    const database = this.#current;
     const release = this.#hold(database);
     try {
       return await call(database.engine);

@@ -24,7 +24,7 @@ import { RealClock, RealDisk } from '../../../../base/node';
 import type { Disk } from '../../../../base/ports/disk';
 import { nullLogger } from '../../../../base/ports/logger';
 import { SeededRandom } from '../../../../base/ports/random';
-import { allowsSync, readAll, type KvEngine } from '../../engine';
+import { readAll, type KvEngine } from '../../engine';
 import { openLevelEngine } from '../level-engine';
 import { fileName, LevelFiles } from '../level-files';
 import type { LevelTable } from '../formats/manifest';
@@ -125,13 +125,13 @@ async function mergeUnread(engine: KvEngine, directory: string): Promise<void> {
 t.test('a sound database serves at once, and ends up as if verified first', async (t) => {
   const directory = await copy();
   const { engine, resume } = await open(t, directory);
-  t.equal(allowsSync(engine, undefined), false);
+  t.equal(engine.isVerifying, true);
   t.same(engine.getSync(utf8('c3')), Buffer.from(valueOf('c3')));
   t.equal((await readAll(engine, rangeOf('d', 'f'))).length, 20);
   t.ok(hasLinks(directory));
   resume();
   await engine.verified();
-  t.equal(allowsSync(engine, undefined), true);
+  t.equal(engine.isVerifying, false);
   t.notOk(hasLinks(directory));
 });
 

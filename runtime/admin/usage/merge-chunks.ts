@@ -1,12 +1,13 @@
 /** Merges streams of entries that are each in key order. */
-import { keyAfter } from '../../base/encoding/bytes';
-import { countBelow } from '../key-range';
-import type { EngineEntry } from './engine';
+import { keyAfter } from '../../../base/encoding/bytes';
+import { countBelow } from '../../../store/key-range';
 
-type Keyed = Pick<EngineEntry, 'key'>;
+interface Keyed {
+  readonly key: Uint8Array;
+}
 
 /** Entries in key order. No chunk is empty. */
-export type Chunks<Entry = EngineEntry> = AsyncGenerator<readonly Entry[]>;
+export type Chunks<Entry> = AsyncGenerator<readonly Entry[]>;
 
 /** Holds about one chunk for each stream, and ends the streams when it ends. */
 export async function* mergeChunks<Entry extends Keyed>(
