@@ -122,7 +122,8 @@ export class StateStore {
     const records = new RecordReader({ engine, tuning, clock });
     const serial = choreQueue(this.#serial);
     const parts = { engine, index, records, serial, views, tuning, faults, clock };
-    const common = (this.#scanSource = { ...parts, applied, isClosed, removableBelow });
+    const common = { ...parts, applied, isClosed, removableBelow };
+    this.#scanSource = parts;
     this.hashes = new StateHashes(applied, tuning.hashInterval);
     const compactor = (this.compactor = new Compactor(common, opened.compactDone));
     const flusher = (this.flusher = new Flusher({ ...common, onFlushDamage }, opened.flushed));
