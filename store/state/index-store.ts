@@ -87,9 +87,9 @@ export class IndexStore {
 
   /** Raises {@link neededRevision}: it stores the index again, or else drops it. */
   async advance(): Promise<void> {
-    const needed = this.neededRevision;
+    const before = this.#stored;
     await this.store();
-    if (this.neededRevision === needed) await this.drop();
+    if (this.#stored === before) await this.drop();
   }
 
   /** Removes the stored index. The next start then replays all changes. */
