@@ -59,6 +59,12 @@ export class Removal {
     return index.history.bytesFrom(this.#target) - index.history.bytesFrom(retainer.removableBelow);
   }
 
+  /** Whether the history below a revision is gone, and so are its keys' names from the index. */
+  isDoneBelow(revision: number): boolean {
+    const { compactor, index } = this.#options;
+    return compactor.compactDone >= revision && !index.hasPrunable;
+  }
+
   /** Does one slice. Resolves with false when nothing more can be removed for now. */
   async historySlice(versionsMax?: number): Promise<boolean> {
     const { flusher, serial, compactor, index, indexStore, applied, isClosed } = this.#options;

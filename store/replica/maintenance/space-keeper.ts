@@ -165,7 +165,7 @@ async function obstacleOf(pass: Promise<boolean>): Promise<string | undefined> {
 }
 
 /** The pass that the retainer wants, once the records that it is meant to drop are removed. */
-function wantedPassOf({ retainer, compactor }: StateStore): ReclaimMode | undefined {
+function wantedPassOf({ retainer, removal }: StateStore): ReclaimMode | undefined {
   const { wanted } = retainer.passes;
-  return wanted && compactor.compactDone >= wanted.revision ? wanted.mode : undefined;
+  return wanted && removal.isDoneBelow(wanted.revision) ? wanted.mode : undefined;
 }
