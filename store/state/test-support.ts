@@ -113,6 +113,9 @@ export const remove = (start: string, end?: string): CommandBody & Operation => 
   withPrevious: true,
 });
 
+/** A put or deletion that does not ask for the previous state. */
+export const quiet = (operation: CommandBody & Operation): CommandBody & Operation =>
+  ({ ...operation, withPrevious: false }) as CommandBody & Operation;
 /** A transaction without conditions. */
 export const txnOf = (success: readonly Operation[]): CommandBody => ({
   kind: 'txn',

@@ -2,12 +2,10 @@
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import type { CommandBody } from '../../command';
 import type { Operation } from '../../kv';
 import type { StateStoreOptions } from '../state-options';
-import { Bench, LEASE, put, ReadCounter, remove, times, txnOf } from '../test-support';
+import { Bench, LEASE, put, quiet, ReadCounter, remove, times, txnOf } from '../test-support';
 
-const quiet = (operation: CommandBody & Operation) => ({ ...operation, withPrevious: false });
 const PUTS = times(100, (i) => quiet(put(`k${i}`, 'v', LEASE)));
 
 async function openOnDisk(t: Test, diskMs: number, options: Partial<StateStoreOptions> = {}) {
@@ -36,7 +34,12 @@ t.test('a write reads nothing unless someone wants the previous value', async (t
     quiet(remove('k5', 'k6')),
     { kind: 'leaseRevoke', leaseId: LEASE },
   );
-  t.match(results.slice(100), [{ result: { succeeded: true } }, {}, { deleted: 11 }, { deleted: 89 }]);
+  t.match(results.slice(100), [
+    { result: { succeeded: true } },
+    {},
+    { deleted: 11 },
+    { deleted: 89 },
+  ]);
   t.equal(engine.lookups + engine.entries, 0);
 });
 

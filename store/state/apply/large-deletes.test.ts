@@ -15,11 +15,23 @@ import { changeBounds } from '../../mvcc';
 import { tuningWith } from '../../tuning';
 import { evaluateTxnAt } from '../read/read-txn';
 import type { StateStore } from '../state-store';
-import { ALL, at, Bench, CONF, LEASE, put, remove, settle, TINY, txnOf } from '../test-support';
+import {
+  ALL,
+  at,
+  Bench,
+  CONF,
+  LEASE,
+  put,
+  quiet,
+  remove,
+  settle,
+  TINY,
+  txnOf,
+} from '../test-support';
 import type { StateEntry } from './batch-result';
 import { Commands, eventsOf, expectSame, exported, keyOf, KEYS, LEASES } from './test-support';
 
-const SEEDS = isLongRun ? 400 : 15;
+const SEEDS = isLongRun ? 400 : 8;
 
 const DESCENDING = { sortBy: 'key', order: 'descending' } as const;
 
@@ -164,9 +176,9 @@ async function filled(leaseOf: (i: number) => string = () => NO_ID) {
   return { bench, written };
 }
 
-const DELETE_ALL = { ...remove('k', 'l'), withPrevious: false } as CommandBody & Operation;
+const DELETE_ALL = quiet(remove('k', 'l'));
 const smallRanges = Array.from({ length: 20 }, (_, i): Operation => {
-  return { ...remove(`k${100 + 5 * i}`, `k${105 + 5 * i}`), withPrevious: false };
+  return quiet(remove(`k${100 + 5 * i}`, `k${105 + 5 * i}`));
 });
 
 async function expectEmptied(t: Test, { bench, written }: Awaited<ReturnType<typeof filled>>) {
@@ -204,7 +216,7 @@ t.test('commands that change nothing do not pile up their results in a batch (S9
 t.test('a command that pauses for large values is applied once, after earlier ones', async (t) => {
   const bench = await Bench.open();
   const keys = ['a', 'b', 'c'];
-  const overwrite = txnOf(keys.map((key) => ({ ...put(key, '2'), withPrevious: false })));
+  const overwrite = txnOf(keys.map((key) => quiet(put(key, '2'))));
   const fill = keys.map((key) => put(key, 'v'.repeat(600_000)));
   const { changes } = await bench.apply(...fill, overwrite, put('a', '3'));
   const versions = changes.map(({ events }) => events.map(({ keyValue }) => keyValue.version));

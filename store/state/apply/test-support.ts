@@ -6,6 +6,7 @@ import type { AuthChange } from '../../auth';
 import type { Command, CommandBody } from '../../command';
 import { MemoryEngine } from '../../engine';
 import type { Compare, KeyRange, Operation, Revision, Txn, WatchEvent } from '../../kv';
+import { DEFAULT_TUNING } from '../../tuning';
 import { StateImport } from '../snapshot/state-import';
 import type { StateStore } from '../state-store';
 import { ALL, at, Bench, CLUSTER, CONF, put } from '../test-support';
@@ -171,14 +172,14 @@ export function expectSame(what: string, found: unknown, wanted: unknown): void 
 }
 
 /** The state that a receiver makes of an export, which it verifies. */
-export async function exported(store: StateStore): Promise<Bench> {
+export async function exported(store: StateStore, tuning = DEFAULT_TUNING): Promise<Bench> {
   const source = store.export();
   const engine = new MemoryEngine();
-  const sink = new StateImport({ engine, clusterId: CLUSTER, ...(await source.meta()) });
+  const sink = new StateImport({ engine, clusterId: CLUSTER, tuning, ...(await source.meta()) });
   for (let piece; (piece = await source.next(4_000));) await sink.write(piece);
   source.close();
   await sink.finish();
-  return Bench.open(engine);
+  return Bench.open(engine, { tuning });
 }
 
 /** The events of one revision, in as many parts as the state needs. */

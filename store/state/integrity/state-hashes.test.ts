@@ -1,7 +1,9 @@
 /** The state hashes that members compare, and the marker that a corrupt member leaves. */
 import t from 'tap';
-import { corrupt, emptyApplied, SweepQueue } from '../../mvcc';
-import { Bench, put, remove } from '../test-support';
+import type { CommandBody } from '../../command';
+import { corrupt, emptyApplied } from '../../mvcc';
+import { tuningWith } from '../../tuning';
+import { at, Bench, compact, LEASE, put, remove, times, txnOf } from '../test-support';
 import { StateHashes } from './state-hashes';
 
 t.test('members keep the same hashes, however they batch the log', async (t) => {
@@ -11,8 +13,8 @@ t.test('members keep the same hashes, however they batch the log', async (t) => 
   const members: Bench[] = [];
   for (const size of [700, 1, 255, 256, 300]) {
     const bench = await Bench.open();
-    for (let at = 0; at < bodies.length; at += size) {
-      await bench.apply(...bodies.slice(at, at + size));
+    for (let done = 0; done < bodies.length; done += size) {
+      await bench.apply(...bodies.slice(done, done + size));
       const { index } = bench.store.applied();
       t.same(bench.store.hashes.at(index), { index, hash: bench.store.stateHash() });
     }
@@ -30,10 +32,61 @@ t.test('members keep the same hashes, however they batch the log', async (t) => 
   t.same(first.store.hashes.newest(), [first.store.hashes.at(768)], 'the same one is said once');
 });
 
+/** Commands, and then 0.9.0's state hash, and its HashKV at the last revision and the one before. */
+const KNOWN: readonly (readonly [CommandBody[], string, number, number])[] = [
+  [[put('a', '1'), put('\0é', '')], '241961bd3d1b3fa0045003565cc2213e', 74838982, 2967572074],
+  [
+    [
+      { kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 5 },
+      txnOf(times(200, (i) => put(`k${i}`, 'v'.repeat(i), LEASE))),
+    ],
+    'ab6d38332fb1c9608585a011fdfa64fd',
+    2564345950,
+    74838982,
+  ],
+  [
+    [put('a', 'x'.repeat(70_000)), remove('k1', 'k2'), put('k1', 'again')],
+    '7769d34b19e8ea3f879cf4a3ed49020c',
+    646567196,
+    449435229,
+  ],
+  [
+    [
+      compact(6),
+      { kind: 'openSession', token: 7, sessionsMax: 4 },
+      { kind: 'auth', change: { kind: 'roleAdd', role: 'r' } },
+    ],
+    '3194359b696bf8ef3d7610a667e46286',
+    4234266413,
+    4037134446,
+  ],
+  [
+    [{ kind: 'leaseRevoke', leaseId: LEASE }],
+    '9d5a5ee4b5c8767445006dd327ae6f06',
+    3169256731,
+    4234266413,
+  ],
+];
+
+t.test('the hashes equal those of 0.9.0, which may run in the same cluster (S60)', async (t) => {
+  for (const keysMax of [10, 1_000]) {
+    const tuning = tuningWith({ batchLimits: { keysMax, bytesMax: 1e6 } });
+    const bench = await Bench.open(undefined, { tuning });
+    const { store } = bench;
+    const hashAt = async (revision: number): Promise<number> =>
+      (await store.events.historyHash(at(revision))).hash;
+    for (const [commands, ...hashes] of KNOWN) {
+      await bench.apply(...commands);
+      t.same([store.stateHash(), await hashAt(0), await hashAt(store.revision() - 1)], hashes);
+    }
+  }
+});
+
 t.test('1,024 hashes are kept', (t) => {
-  const position = { applied: emptyApplied(), sweeps: SweepQueue.EMPTY };
-  const hashes = new StateHashes(() => position, 256);
-  for (let i = 1; i <= 1_025; i++) hashes.add(256 * i, position.applied.stateHash, position.sweeps);
+  const applied = emptyApplied();
+  const hashes = new StateHashes(() => applied, 256);
+  for (let i = 1; i <= 1_025; i++) hashes.add(256 * i, applied.stateHash);
+  t.same([hashes.isAhead(0), hashes.isAhead(1)], [false, true]);
   t.equal(hashes.at(256), undefined);
   t.ok(hashes.at(512));
   t.end();

@@ -59,20 +59,20 @@ t.test('keys without values need only the records of versions that have ended', 
   );
 });
 
-t.test('a sorted or filtered page reads only its own values, unless they decide', async (t) => {
+t.test('a selected pair alone has its value read, unless values decide', async (t) => {
   const { store, listCost } = await counted(times(KEYS, (i) => put(keyOf(i), String(99 - i))));
   const pages = [
-    [{ sortBy: 'modRevision', order: 'descending' }, [0, 19], 2],
-    [{ sortBy: 'key', order: 'descending' }, [19, 18], 3],
-    [{ sortBy: 'key', order: 'descending', maxCreateRevision: at(5) }, [3, 2], 2],
-    [{ minModRevision: at(7) }, [0, 5], 2],
-    [{ sortBy: 'value', order: 'ascending' }, [19, 18], KEYS],
+    [{ sortBy: 'modRevision', order: 'descending' }, 0, 1],
+    [{ sortBy: 'key', order: 'descending' }, 19, 2],
+    [{ sortBy: 'key', order: 'descending', maxCreateRevision: at(5) }, 3, 1],
+    [{ minCreateRevision: at(7) }, 5, 1],
+    [{ sortBy: 'value', order: 'ascending' }, 19, KEYS],
   ] as const;
-  for (const [selection, keys, cost] of pages) {
-    const { keyValues, more } = await store.ranges.list(ALL, { selection, limit: 2 });
-    t.same([keysOf(keyValues), more], [keys.map(keyOf), true]);
+  for (const [selection, key, cost] of pages) {
+    const { keyValues, more } = await store.ranges.list(ALL, { selection, limit: 1 });
+    t.same([keysOf(keyValues), more], [[keyOf(key)], true]);
     t.ok(keyValues.every(({ value }) => value.length > 0));
-    t.equal(await listCost({ selection, limit: 2 }), cost);
+    t.equal(await listCost({ selection, limit: 1 }), cost);
   }
 });
 
@@ -84,9 +84,9 @@ t.test('a walk that stops early has read little, and a long one few chunks', asy
   t.equal(engine.iterators, 3, '128, 1,000 and the rest');
 });
 
-t.test('a list reads no chunk beyond its limit of bytes', async (t) => {
+t.test('a list does not read ahead beyond its limit of bytes', async (t) => {
   const { listCost } = await counted([putAll(KEYS, 'x'.repeat(100))], TINY);
-  t.equal(await listCost({ bytesMax: 1 }), 3);
+  t.equal(await listCost({ bytesMax: 1, revision: at(2) }), 2);
 });
 
 t.test('a long walk without values lets the event loop turn', async (t) => {

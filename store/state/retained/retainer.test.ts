@@ -18,8 +18,9 @@ import { ALL, at, Bench, compact, put, remove, settle, TINY } from '../test-supp
 const SEEDS = isLongRun ? 300 : 12;
 const RETAINS = {
   retainsHistory: true,
-  tuning: tuningWith({ ...TINY, batchLimits: { keysMax: 4, bytesMax: 1e6 } }),
+  tuning: tuningWith({ batchLimits: { keysMax: 4, bytesMax: 1e6 } }),
 };
+const RETAINS_TINY = { ...RETAINS, tuning: { ...RETAINS.tuning, ...TINY } };
 const outcome = (read: Promise<unknown>) => read.catch((error: unknown) => error);
 
 async function eventsOf(store: StateStore, range: KeyRange, from: number): Promise<WatchEvent[]> {
@@ -61,7 +62,7 @@ async function runSeed(seed: number): Promise<number> {
   const random = new SeededRandom(`retention ${seed}`);
   const commands = new Commands(random);
   const plain = await Bench.open();
-  let own = await Bench.open(undefined, RETAINS);
+  let own = await Bench.open(undefined, RETAINS_TINY);
   const log: WatchEvent[] = [];
   let retainedReads = 0;
   for (let step = 0; step < 120; step++) {
@@ -78,7 +79,7 @@ async function runSeed(seed: number): Promise<number> {
     if (random.below(15) === 0) {
       await retainer.release(0);
       const before = retainer.retainedRevision;
-      own = await Bench.open(own.engine.fork(), RETAINS);
+      own = await Bench.open(own.engine.fork(), RETAINS_TINY);
       expectSame('the reach', own.store.retainer.retainedRevision, before);
     }
     if (random.below(4) > 0) continue;
@@ -190,7 +191,8 @@ t.test('a delete that was removed while retention was off is not offered later',
   const off = await Bench.open(on.engine.fork(), { tuning: RETAINS.tuning, clock });
   await off.apply(remove('a', 'z'), put('z', '1'), compact(9));
   await settle(off.store);
-  t.equal((await Bench.open(off.engine.fork(), RETAINS)).store.retainer.retainedRevision, 9);
+  const { store } = await Bench.open(off.engine.fork(), RETAINS);
+  t.match(store.retainer.reach(), { retainedRevision: 8, eventsRevision: 9 });
 });
 
 t.test('events of a future revision are rejected', async (t) => {

@@ -185,8 +185,7 @@ t.test('a received state equals its source in every namespace', async (t) => {
     t.same(store.installedSnapshot(), source.store.applied(), 'it names its snapshot (R44)');
   }
   for (const [name, count] of seen) {
-    if (name !== 'removedMember')
-      t.ok(count > 0, `${name} was not empty`);
+    if (name !== 'removedMember') t.ok(count > 0, `${name} was not empty`);
   }
 });
 
