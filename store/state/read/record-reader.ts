@@ -59,15 +59,15 @@ export class RecordReader {
     const { syncRecords = tuning.lookups.syncRecords } = this.#options;
     const endMs = (clock?.monotonicMs() ?? 0) + tuning.lookups.syncMs;
     let isSync = names.length <= syncRecords && engine.isVerifying !== true;
-    let bytes = 0;
+    // A caller that goes on to its next chunk must not get each without a turn of the event loop.
+    isSync &&= names.reduce((sum, { bytes }) => sum + bytes, 0) < tuning.turnBytes;
     const pairs = new Array<KeyValue>(names.length);
     const rest: Wanted[] = [];
     for (const [at, name] of names.entries()) {
       const pair = isSync ? this.readSync(name) : unwritten?.(name);
       if (pair === undefined) rest.push({ name, at });
       else pairs[at] = pair;
-      bytes += name.bytes;
-      isSync &&= bytes < tuning.turnBytes && (clock?.monotonicMs() ?? 0) <= endMs;
+      isSync &&= (clock?.monotonicMs() ?? 0) <= endMs;
     }
     if (rest.length > 0) yield* waitFor(() => this.#fetch(rest, pairs));
     return pairs;
