@@ -34,7 +34,7 @@ export interface LostChanges {
 /** A state that is ready for the rest of the WAL. */
 export interface Assessed {
   readonly doubts: Doubts;
-  /** These keys have {@link LOST_VALUE}. */
+  /** The keys that have {@link LOST_VALUE}. */
   readonly lostVersions: ReadonlyMap<string, LostVersion>;
   readonly lostChanges: readonly LostChanges[];
   /** Leases that keys name and the state lacked. They got the longest TTL. */

@@ -1,7 +1,7 @@
 /**
- * Recovers a single lost change from the state hash. What the hash lacks is the share of the version
- * that the change has written, less that of the one that it has ended. So a guess can be confirmed:
- * the delete of each live key, and each put that the WAL still has.
+ * Recovers a single lost change from the state hash. The hash lacks the share of the version that
+ * the change has written, less that of the one that it has ended. So a guess can be confirmed: the
+ * delete of each live key, and each put that the WAL still has.
  */
 import {
   addHash128,

@@ -35,7 +35,7 @@ const { meta, journal, lease, member, removedMember, index } = NAMESPACE;
 /** What a state keeps. It never has members. */
 export interface Settlement {
   readonly clusterId: string;
-  /** Its hashes are replaced. */
+  /** The state's position, whose hashes are replaced. */
   readonly position: AppliedRecord;
   /** True for at most one version of a key. */
   readonly isKept: (put: StoredPut) => boolean;

@@ -40,7 +40,7 @@ export class RecordReader {
   }
 
   /** One version, read on this thread even if that has to wait for the disk. */
-  readSync(name: RecordName): KeyValue {
+  readAtOnce(name: RecordName): KeyValue {
     const { engine, unwritten } = this.#options;
     const staged = unwritten?.(name);
     if (staged !== undefined) return staged;
@@ -49,7 +49,7 @@ export class RecordReader {
   }
 
   *one(name: RecordName): Steps<KeyValue> {
-    if (this.#options.engine.isVerifying !== true) return this.readSync(name);
+    if (this.#options.engine.isVerifying !== true) return this.readAtOnce(name);
     return (yield* this.all([name]))[0] as KeyValue;
   }
 
@@ -64,7 +64,7 @@ export class RecordReader {
     const pairs = new Array<KeyValue>(names.length);
     const rest: Wanted[] = [];
     for (const [at, name] of names.entries()) {
-      const pair = isSync ? this.readSync(name) : unwritten?.(name);
+      const pair = isSync ? this.readAtOnce(name) : unwritten?.(name);
       if (pair === undefined) rest.push({ name, at });
       else pairs[at] = pair;
       isSync &&= (clock?.monotonicMs() ?? 0) <= endMs;
@@ -106,7 +106,8 @@ export class RecordReader {
   async #scan(run: readonly Wanted[], pairs: KeyValue[]): Promise<void> {
     mark('run of records scanned');
     const { engine, tuning } = this.#options;
-    const [first, last] = [run[0], run.at(-1)] as [Wanted, Wanted];
+    const first = run[0] as Wanted;
+    const last = run.at(-1) as Wanted;
     const start = changeKey(first.name.main, first.name.sub);
     const iterator = engine.iterate({ start, end: changeKey(last.name.main, last.name.sub + 1) });
     let bytesLeft = tuning.lookups.runGap * run.reduce((sum, { name }) => sum + name.bytes, 0);

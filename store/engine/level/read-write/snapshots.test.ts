@@ -7,7 +7,7 @@ import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealDisk } from '../../../../base/node';
 import { SeededRandom } from '../../../../base/ports/random';
 import { readAll, type KvEngine } from '../../engine';
-import type { LevelSnapshot } from './snapshots';
+import { LevelSnapshot } from './snapshots';
 import { CacheCoverage } from './table-cache';
 import { openLevelEngine } from '../level-engine';
 import { LevelFiles } from '../level-files';
@@ -57,7 +57,7 @@ t.test(
     const engine = await setUp(t).open({ writeBufferBytes: 1_000_000 });
     const snapshot = engine.snapshot();
     for (const value of VERSIONS.slice(0, 3)) await put(engine, [KEY], value);
-    t.ok((snapshot as LevelSnapshot).isIteratorBacked);
+    t.ok(snapshot instanceof LevelSnapshot && snapshot.isIteratorBacked);
     await engine.close();
   },
 );
@@ -79,7 +79,7 @@ t.test('concurrent readers of an iterator-backed snapshot see its state', async 
   const begun = engine.iterate(lastTwo, { snapshot });
   await put(engine, [...keys, utf8('z')], utf8('new'));
   await engine.reclaim(ALL);
-  t.ok((snapshot as LevelSnapshot).isIteratorBacked);
+  t.ok(snapshot instanceof LevelSnapshot && snapshot.isIteratorBacked);
   t.equal(await read(), before);
   t.same(
     (await begun.next(9)).map(({ value }) => fromUtf8(value)),
@@ -118,7 +118,7 @@ t.test('no chunk of an iterator-backed snapshot lacks what LevelDB has skipped',
   await writeFile(path, (await readFile(path)).fill(0xff, 0, 16), { flag: 'r+' });
   await put(engine, [utf8('z')], KEY);
   await engine.flush();
-  t.ok((snapshot as LevelSnapshot).isIteratorBacked);
+  t.ok(snapshot instanceof LevelSnapshot && snapshot.isIteratorBacked);
   await t.rejects(engine.iterate({ start: KEY }, { snapshot }).next(1), { code: 'STORE_CORRUPT' });
   await engine.close();
 });

@@ -4,17 +4,25 @@
  * descriptors would then pass for corruption. So before a chunk is returned, the iterator seeks to
  * the end of its range, and later back.
  */
-import type { Iterator, Level } from 'level';
 import { compareBytes } from '../../../../base/encoding/bytes';
 import { mark } from '../../../../base/mark';
 import type { EngineEntry, EngineIterator, EngineRange } from '../../engine';
 import { END_KEY } from './control-keys';
 
-type Database = Level<Uint8Array, Uint8Array>;
+interface LevelIterator {
+  nextv(count: number): Promise<[Uint8Array, Uint8Array][]>;
+  seek(target: Uint8Array): void;
+  close(): Promise<void>;
+}
+
+/** The part of a database that is needed here. */
+export interface LevelIterable {
+  iterator(options: object): LevelIterator;
+}
 
 /** The chunks of one iterator. Each is whole, or fails. */
 export class WholeChunks implements EngineIterator {
-  readonly #iterator: Iterator<Database, Uint8Array, Uint8Array>;
+  readonly #iterator: LevelIterator;
   readonly #end: Uint8Array;
   readonly #maySkipTables: () => boolean;
   /** The last key returned, if the iterator has moved on from it. */
@@ -23,7 +31,7 @@ export class WholeChunks implements EngineIterator {
 
   /** `maySkipTables` is false while LevelDB needs to open no table, which saves the seeks. */
   constructor(
-    database: Database,
+    database: LevelIterable,
     { start, end }: EngineRange,
     options: object,
     maySkipTables: () => boolean,
