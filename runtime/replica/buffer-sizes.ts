@@ -14,7 +14,7 @@ export function bufferSizes(retainedBytes: number | 'auto' = 'auto'): {
   return { memory, retention: { ...DEFAULT_LOG_RETENTION, releaseEveryBytes, retainedBytes } };
 }
 
-/** For a member inside another program: buffers of full size, and an index that fits the process. */
+/** For a member inside another program: full buffers, and an index that fits the process. */
 export function embeddedBudget(): MemoryBudget {
   return { ...memoryBudget(), indexBytes: bufferSizes().memory.indexBytes };
 }

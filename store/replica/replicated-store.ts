@@ -250,7 +250,7 @@ export class ReplicatedStore implements ServedStore {
   async attachedKeys(leaseId: string, wanted?: KeySelection): Promise<readonly Uint8Array[]> {
     if (checkLeaseId(leaseId) !== undefined) return [];
     const { current } = this.#options.state;
-    // A check of permissions may see a committed batch early, and must not wait for its apply (S51).
+    // A check of permissions may see a committed batch early, and waits for no apply (S51).
     if (wanted?.except !== undefined) return attachedKeys(current.index, leaseId, wanted);
     return current.attachedKeys(leaseId, wanted);
   }

@@ -206,8 +206,8 @@ export function alarmLines(responses: readonly EndpointStatus[]): readonly strin
     const { name = memberId, indexCause } = statuses.find((it) => it.memberId === memberId) ?? {};
     if (indexCause !== undefined) {
       return (
-        `ALARM: NOSPACE: ${name} is short of memory: ${indexCause}; delete keys (see keelson du), ` +
-        'or give it more memory'
+        `ALARM: NOSPACE: ${name} is short of memory: ${indexCause}; delete keys ` +
+        '(see keelson du), or give it more memory'
       );
     }
     return `ALARM: NOSPACE: ${name} exceeded its quota; delete data (see keelson du), or raise --quota-bytes`;

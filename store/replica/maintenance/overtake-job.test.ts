@@ -11,7 +11,7 @@ import { OvertakeJob } from './overtake-job';
 import { MaintenanceScheduler } from './scheduler';
 import { stateJobs } from './state-jobs';
 
-async function setUp(t: Test) {
+async function setUp(t: Test, quotaBytes = Infinity) {
   const simulator = new Simulator(t.name);
   const { clock } = simulator.process('a');
   const disk = { spareBytes: Infinity };
@@ -28,7 +28,7 @@ async function setUp(t: Test) {
   const { store } = bench;
   const state = { current: store };
   const meter = new FillMeter(state, { quotaBytes: Infinity, indexBytes: Infinity });
-  const options = { memberId: 'a', state, meter, alarms: () => [], clock, logger };
+  const options = { memberId: 'a', quotaBytes, state, meter, alarms: () => [], clock, logger };
   scheduler.add({ ...stateJobs(state), overtake: new OvertakeJob(options) });
   /** Compacts so many more versions of 1,000 bytes. */
   const churn = async (count: number): Promise<void> => {
@@ -67,21 +67,23 @@ t.test('a backup ends only once it keeps more than is left', async (t) => {
   t.equal(store.compactor.compactDone, store.compactRevision());
 });
 
-t.test('a scrub gives way to a defrag at once, and is repeated', async (t) => {
-  const { simulator, scheduler, bench, store, options, churn, fail } = await setUp(t);
-  for (let i = 0; i < 48; i++) await bench.apply(put(`k${i}`, 'v'.repeat(1_000_000)));
-  const onWhole = t.captureFn(() => Promise.resolve());
-  scheduler.add({ scrub: scrubJob({ ...options, onWhole, onCorruption: fail }) });
-  const exports = t.capture(store, 'export', store.export.bind(store));
-  while (exports().length === 0) await simulator.runFor(100);
-  await churn(3);
-  t.ok(store.compactor.compactDone < store.compactRevision());
-  await store.retainer.erase();
-  await simulator.runFor(1_100);
-  t.same([store.compactor.compactDone, onWhole.calls.length], [store.compactRevision(), 0]);
-  await simulator.runFor(400_000);
-  t.equal(onWhole.calls.length, 1);
-});
+for (const cause of ['a defrag', 'the quota']) {
+  t.test(`a scrub gives way to ${cause} at once, and is repeated`, async (t) => {
+    const { simulator, scheduler, bench, store, options, churn, fail } = await setUp(t, 20_000);
+    for (let i = 0; i < 64; i++) await bench.apply(put(`k${i}`, 'v'.repeat(1_000_000)));
+    const onWhole = t.captureFn(() => Promise.resolve());
+    scheduler.add({ scrub: scrubJob({ ...options, onWhole, onCorruption: fail }) });
+    const exports = t.capture(store, 'export', store.export.bind(store));
+    while (exports().length === 0) await simulator.runFor(100);
+    await churn(10);
+    t.ok(store.compactor.compactDone < store.compactRevision());
+    await (cause === 'a defrag' ? store.retainer.erase() : churn(20));
+    await simulator.runFor(1_100);
+    t.same([store.compactor.compactDone, onWhole.calls.length], [store.compactRevision(), 0]);
+    await simulator.runFor(400_000);
+    t.equal(onWhole.calls.length, 1);
+  });
+}
 
 t.test('a defrag waits five minutes for a backup', async (t) => {
   const { simulator, store, churn } = await setUp(t);

@@ -24,6 +24,7 @@ export interface OvertakeJobOptions {
   readonly memberId: string;
   readonly state: ServedState;
   readonly meter: FillMeter;
+  readonly quotaBytes: number;
   readonly alarms: () => Alarms;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -44,6 +45,11 @@ export class OvertakeJob implements Job {
     if (state.removal.pinnedBytes === 0) {
       this.#erasureHeldMs = Infinity;
       return;
+    }
+    // A scrub is repeated, and on a busy member it would keep many times the data.
+    if (state.removal.pinnedBytes > this.#options.quotaBytes) {
+      const cause = 'it keeps more compacted history than the quota';
+      this.#end(state, state.retainer.removableBelow, ['scrub'], cause);
     }
     this.#forErasure(state);
     await this.#forAlarm(state);

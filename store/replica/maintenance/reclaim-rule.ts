@@ -19,7 +19,7 @@ const TIGHT_BYTES_MIN = 2 * 1024 * 1024;
 /** Files that were never smaller than this share of their records will not get below them. */
 const INCOMPRESSIBLE = 0.95;
 
-/** Whether only their compression keeps the data within `limitBytes`, and dead records undo that. */
+/** Whether only compression keeps the data within `limitBytes`, and dead records undo that. */
 export function threatensQuota(waste: Waste, quotaBytes: number, limitBytes: number): boolean {
   const { usedBytes, fileBytes, density, deadBytesMax } = waste;
   const mayShrink = deadBytesMax === Infinity || (deadBytesMax > 0 && density < INCOMPRESSIBLE);

@@ -78,7 +78,8 @@ export class SpaceKeeper {
     const { memberId, state, alarms, meter } = this.#options;
     const { reclaimer, removal, tuning } = state.current;
     const isReclaimed = this.#pass === 'ended';
-    const isDiskTight = (await reclaimer.lastingSpareBytes()) < tuning.spareBytes;
+    // A pass needs room itself, so it does not wait until the disk is short of `spareBytes`.
+    const isDiskTight = (await reclaimer.lastingSpareBytes()) < tuning.retained.reserveBytes;
     const fill = await meter.measure();
     if (signal.aborted || fill === undefined) return;
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
