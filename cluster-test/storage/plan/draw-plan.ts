@@ -143,6 +143,7 @@ function faultChoices(random: Random, requests: Requests): Choice[] {
       () => ({
         kind: 'revert',
         writes: isSo() ? [] : [requests.command(), requests.tableChange(), requests.compaction()],
+        isRead: random.below(3) === 0,
         namespaceShare: random.unit(),
         recordShare: random.unit(),
         count: random.pick([1, 1, 3, 30]),

@@ -72,7 +72,9 @@ export interface Revert {
   readonly kind: 'revert';
   /** The records return to what they were before these. Without any, they are lost. */
   readonly writes: readonly Command[];
-  /** Each namespace is as likely as another. Both shares are below 1. */
+  /** Whether changes of keys are hit, and everything is read at once. */
+  readonly isRead: boolean;
+  /** Otherwise each namespace is as likely as another. Both shares are below 1. */
   readonly namespaceShare: number;
   readonly recordShare: number;
   /** How many neighbours are affected. */

@@ -3,16 +3,27 @@
  * only if LevelDB merges its table before any check, and it seldom hits one of the small tables.
  */
 import { readAll, type KvEngine } from '../../../store/engine';
-import type { Revert } from '../plan/plan';
-import { unlessExplained, write } from './client-steps';
+import { NAMESPACE } from '../../../store/mvcc';
+import { ALL } from '../model/plain';
+import type { Read, Revert } from '../plan/plan';
+import { read, unlessExplained, write } from './client-steps';
 import type { World } from './world';
 
 /** Values by their keys, which have one character for each byte. */
 type Records = ReadonlyMap<string, Uint8Array>;
 
+/** They meet the damage before a scrub does, or a compaction removes it. */
+const READS: readonly Read[] = [
+  { kind: 'pages', range: ALL, revision: 0, limit: 50 },
+  { kind: 'hash', revision: 0 },
+  { kind: 'retainedEvents', range: ALL, age: 1, noPuts: false },
+];
+const CHANGES = String.fromCharCode(NAMESPACE.change);
+
 export async function revert(world: World, step: Revert): Promise<void> {
   world.liftFault();
   await world.wait(unlessExplained(world, world.member, change(world, step)), 'a revert');
+  if (step.isRead) await world.wait(read(world, world.member, READS), 'the reads after a revert');
 }
 
 async function change(world: World, step: Revert): Promise<void> {
@@ -47,7 +58,7 @@ function differingKeys(before: Records, after: Records): string[] {
 }
 
 function chosenKeys(keys: readonly string[], step: Revert): string[] {
-  const namespaces = [...new Set(keys.map((key) => key[0]))];
+  const namespaces = step.isRead ? [CHANGES] : [...new Set(keys.map((key) => key[0]))];
   const namespace = namespaces[Math.floor(step.namespaceShare * namespaces.length)];
   const within = keys.filter((key) => key[0] === namespace);
   const first = Math.floor(step.recordShare * within.length);
