@@ -88,7 +88,8 @@ t.test('previous values that are too large for a batch come from the history (S3
 
 t.test('a damaged previous value ends the watch that needs it, and no other (S7)', async (t) => {
   const { bench, watch, synced } = await open(t);
-  const [needs, other] = [watch('a', 'b'), watch('b', 'c')];
+  const needs = watch('a', 'b');
+  const other = watch('b', 'c');
   bench.engine.corrupt(changeKey(2, 0), undefined);
   await bench.apply(putAll('a', '2'));
   await bench.apply(putAll('b', '2'));

@@ -308,7 +308,8 @@ t.test('an index that is ahead of a failed batch is never stored', async (t) => 
 });
 
 t.test('a replaced state ends its storing, and writes no more', async (t) => {
-  const [reached, resumed] = [deferred<undefined>(), deferred<undefined>()];
+  const reached = deferred<undefined>();
+  const resumed = deferred<undefined>();
   const faults = (step: string) => {
     if (step !== 'indexBeforeBatch') return undefined;
     reached.resolve(undefined);

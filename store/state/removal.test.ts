@@ -165,7 +165,8 @@ t.test('on a tight disk, removal drops the stored index instead (S76)', async (t
 });
 
 t.test('removal that meets the first index while it is stored keeps it', async (t) => {
-  const [reached, resumed] = [deferred<undefined>(), deferred<undefined>()];
+  const reached = deferred<undefined>();
+  const resumed = deferred<undefined>();
   const { engine, bench, store } = await open();
   await bench.apply(compact(3));
   const room = store.flusher.room.bind(store.flusher);

@@ -117,7 +117,9 @@ class Run {
   }
 
   #changeKeys(): void {
-    const [random, model, index] = [this.#random, this.#model, this.#index];
+    const random = this.#random;
+    const model = this.#model;
+    const index = this.#index;
     const keys = Array.from({ length: 1 + random.below(12) }, () => this.#key());
     const distinct = [...new Map(keys.map((key) => [bytesId(key), key])).values()];
     model.begin();
@@ -198,7 +200,9 @@ class Run {
   }
 
   #checkRange(revision: number): void {
-    const [random, model, index] = [this.#random, this.#model, this.#index];
+    const random = this.#random;
+    const model = this.#model;
+    const index = this.#index;
     const range = this.#range();
     const versions = model.at(range, revision);
     same(index.versions(range, revision), versions);
@@ -216,7 +220,9 @@ class Run {
   #checkHistory(): void {
     const { ended } = this.#model;
     const { history } = this.#index;
-    const [revision, startRevision, range] = [this.#readable(), this.#readable(), this.#range()];
+    const revision = this.#readable();
+    const startRevision = this.#readable();
+    const range = this.#range();
     const since = (from: number): ModelVersion[] => ended.filter(({ end }) => end!.main >= from);
     equal(history.firstEnd, ended[0]?.end?.main ?? Infinity);
     equal(history.countFrom(revision), since(revision).length);
@@ -250,7 +256,8 @@ class Run {
       [live.length, bytesOfAll(live), hash].join(),
     );
     ok(live.every(({ bytes }) => bytes <= index.largestBytes));
-    const [leaseId, from] = [this.#random.pick(LEASES), this.#newKey()];
+    const leaseId = this.#random.pick(LEASES);
+    const from = this.#newKey();
     const keys = live.flatMap(({ put: { keyValue } }) =>
       keyValue.leaseId === leaseId ? [keyValue.key] : [],
     );

@@ -36,7 +36,7 @@ t.test('a write reads nothing unless someone wants the previous value', async (t
   );
   t.match(results.slice(100), [
     { result: { succeeded: true } },
-    {},
+    { kind: 'txn' },
     { deleted: 11 },
     { deleted: 89 },
   ]);

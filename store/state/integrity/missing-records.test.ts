@@ -89,7 +89,8 @@ t.test('a missing record fails what needs it, and changes no result (S7)', async
     namespaces.add(key[0]!);
     const name = describeKey(key);
     const running = await Bench.open(replayed.fork(), OPTIONS);
-    const [stored, unstored] = [intact.engine.fork(), replayed.fork()];
+    const stored = intact.engine.fork();
+    const unstored = replayed.fork();
     for (const engine of [running.engine, stored, unstored]) engine.corrupt(key, undefined);
     await t.rejects(Bench.open(unstored, OPTIONS), CORRUPT, `a replay without ${name}`);
     const started = await Bench.open(stored, OPTIONS).catch(unlessCorrupt);

@@ -300,7 +300,8 @@ t.test('a valid stream of another state or cluster is rejected', async (t) => {
 });
 
 t.test('a record that was replaced at the source is detected', async (t) => {
-  const [source, other] = [await Bench.open(), await Bench.open()];
+  const source = await Bench.open();
+  const other = await Bench.open();
   await source.apply(put('a', 'present'));
   await other.apply(put('a', 'not what it was'));
   source.engine.corrupt(changeKey(2, 0), other.engine.getSync(changeKey(2, 0)));
