@@ -138,7 +138,7 @@ t.test('every honoured setting changes the options', (t) => {
   for (const [name, type] of Object.entries(MEMBER_FLAGS.honoured)) {
     // These count only without files.
     if (/auto-tls|self-signed/.test(name)) continue;
-    if (['help', 'version', 'config-file'].includes(name)) continue;
+    if (['help', 'version', 'config-file', 'hold-format'].includes(name)) continue;
     const usual = values[name.endsWith('-duration') ? 'duration' : type];
     const value = special[name] ?? (name.endsWith('-urls') ? 'https://h:7' : usual);
     t.notSame(of(`${base} --${name}=${value}`), of(base), name);

@@ -97,8 +97,11 @@ t.test('an old state is converted, or rebuilt if it is corrupt (S7, S60)', async
     putMetaCounter(new RecordWriter(), batch, META_KEYS.schema, 3);
     await batch.write({ sync: true });
     await cluster.start(member);
-    const counted = await cluster.simulator.runUntilSettled(member.disk.readFile('unproven.json'));
-    t.equal(counted, undefined, 'a conversion resets the count of crashed starts');
+    t.equal(
+      member.disk.find('unproven.json'),
+      undefined,
+      'a conversion resets the count of crashed starts',
+    );
     t.equal((await statusOf(cluster, member)).rebuiltMs > 0, keys > 0);
     t.ok(await areEqual(cluster));
   }
