@@ -10,10 +10,8 @@ const MIB = 1024 * 1024;
 const RECORD_BYTES = 32;
 /** What the index needs for a version, beside its key. */
 const VERSION_BYTES = 64;
-/** Records compress differently in another order. */
-const SIZE_MARGIN = 1.25;
-/** A merge of the new tables needs no more than this at a time. */
-const MERGE_BYTES = 128 * MIB;
+/** A scan keeps the tables that are merged meanwhile, and another order may compress worse. */
+const SIZE_FACTOR = 2.5;
 /** The memory that a refusal asks for is a multiple of this. */
 const MEMORY_STEP_BYTES = 64 * MIB;
 const MEMORY_BYTES_MAX = 1024 * 1024 * MIB;
@@ -43,8 +41,7 @@ export class Needs {
       throw refusal(old, problem);
     }
     const compression = Math.min(1, (await old.sizeBytes()) / Math.max(1, this.readBytes));
-    const stateBytes = SIZE_MARGIN * compression * this.#writtenBytes;
-    const neededBytes = stateBytes + Math.min(stateBytes, MERGE_BYTES);
+    const neededBytes = SIZE_FACTOR * compression * this.#writtenBytes;
     const missingBytes = neededBytes - spareBytes;
     if (missingBytes <= 0) return;
     const problem =
