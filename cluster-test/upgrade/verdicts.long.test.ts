@@ -44,7 +44,7 @@ function openReleased(
   const { MemoryEngine } = load('./engine') as typeof engines;
   const { tuningWith } = load('./tuning') as typeof tunings;
   const { keysMax, retainsHistory } = options;
-  const tuning = tuningWith({ batchLimits: { keysMax, bytesMax: 1e6 } } as never);
+  const tuning = tuningWith({ batchLimits: { keysMax, bytesMax: 1e6 } });
   const released = load('./state/test-support') as typeof support;
   const own = 'fork' in engine ? engine.fork() : new MemoryEngine(engine);
   return released.Bench.open(own, { tuning, retainsHistory });
@@ -93,7 +93,9 @@ async function runSeed(seed: number): Promise<void> {
   // The keys of a scattered lease are swept within an apply, so only a kill leaves that undone.
   const killed: engines.MemoryEngine[] = [];
   let writes = 0;
-  const onWrite = () => void (++writes % 97 === 0 && killed.push(old.engine.fork()));
+  const onWrite = (): void => {
+    if (++writes % 97 === 0) killed.push(old.engine.fork());
+  };
   const keysMax = random.pick([1, 4, 1e6]);
   const old: support.Bench = await openReleased({ keysMax, retainsHistory }, { onWrite });
   let current = await Bench.open();

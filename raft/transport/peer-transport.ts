@@ -21,7 +21,7 @@ import { decodeHello, encodeHello, type Hello } from './codec';
 import { checkHello, CLOSE_CODES, helloTo } from './hello';
 import type { ClientUrlExchange, OwnSide, Refusal } from './hello';
 import { HistoryExchange } from './history-exchange';
-import { Peer } from './peer';
+import { isSame, Peer } from './peer';
 import { SnapshotStreams } from './snapshot-stream';
 import {
   DEFAULT_SNAPSHOT_STREAM,
@@ -378,17 +378,6 @@ export class PeerTransport implements Transport {
 /** An unrelated log gets a hello and no more. It may know this log, and close with a verdict. */
 function isAnswered(refusal: Refusal | undefined): boolean {
   return refusal === undefined || refusal.code === CLOSE_CODES.unrelatedLog;
-}
-
-/** Whether a peer can keep its links. Adopts the table's log id and incarnation (R66). */
-function isSame(peer: Peer, member: PeerOptions): boolean {
-  const { known } = peer;
-  if (peer.listedAddress !== member.address || known.name !== member.name) return false;
-  known.incarnation = Math.max(known.incarnation, member.incarnation ?? 0);
-  if (member.logId === undefined || member.logId === known.logId) return true;
-  const isNews = known.logId === undefined;
-  if (isNews) known.logId = member.logId;
-  return isNews;
 }
 
 /** Wraps a receiver without its `onFirstContact`. */

@@ -381,3 +381,14 @@ export class Peer {
     receiver.reportDisconnected?.(id);
   }
 }
+
+/** Whether a peer can keep its links. Adopts the table's log id and incarnation (R66). */
+export function isSame(peer: Peer, member: PeerOptions): boolean {
+  const { known } = peer;
+  if (peer.listedAddress !== member.address || known.name !== member.name) return false;
+  known.incarnation = Math.max(known.incarnation, member.incarnation ?? 0);
+  if (member.logId === undefined || member.logId === known.logId) return true;
+  const isNews = known.logId === undefined;
+  if (isNews) known.logId = member.logId;
+  return isNews;
+}

@@ -170,7 +170,7 @@ async function* recordsOf(
   }
 }
 
-/** This release's salvage does not read the old layouts. */
+/** Salvage cannot read a damaged state of an old layout. */
 function withOldRemedy({ location }: KvEngine, error: StoreError): StoreError {
   const { what = error.message } = error.details;
   const old = `${String(what)}; it is in the format of keelson 0.9.0 or older`;

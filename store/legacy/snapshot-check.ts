@@ -72,7 +72,7 @@ export class LegacySnapshotCheck {
     return this.#translator?.keys ?? 0;
   }
 
-  /** It needs the meta records, which come first. */
+  /** The translator needs the meta records, which come first. */
   get translator(): Translator {
     const { applied } = this.header;
     return (this.#translator ??= new Translator({
@@ -134,7 +134,8 @@ export class LegacySnapshotCheck {
 
   #checkCounts(sent: ReadonlyMap<number, number>): void {
     for (const namespace of new Set([...sent.keys(), ...this.#counts.keys()])) {
-      const [count, expected] = [this.#counts.get(namespace) ?? 0, sent.get(namespace) ?? 0];
+      const count = this.#counts.get(namespace) ?? 0;
+      const expected = sent.get(namespace) ?? 0;
       if (count === expected) continue;
       throw snapshotDamage(`namespace ${namespace} has ${count} records instead of ${expected}`);
     }

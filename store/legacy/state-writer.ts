@@ -20,7 +20,7 @@ import type { Translator } from './translator';
 
 /** Fills one engine. One call at a time. */
 export class StateWriter {
-  /** Its owner starts the writes. */
+  /** The caller starts the writes. */
   readonly bulk: BulkWriter;
   readonly #engine: KvEngine;
   readonly #writer = new RecordWriter();

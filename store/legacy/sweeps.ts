@@ -38,7 +38,7 @@ export interface Sweep {
 export interface Sweeps {
   /** Oldest first. */
   readonly pending: readonly Sweep[];
-  /** Their position, as the record `retention` names it. */
+  /** The sweeps' position, as the record `retention` names it. */
   readonly mark: Uint8Array;
 }
 
@@ -53,9 +53,11 @@ export async function readSweeps(engine: KvEngine): Promise<Sweeps> {
   const [first, ...later] = records.map((record) => decodeSweep(location, record));
   return decodeBody(location, SWEEPING_KEY, value, (body) => {
     body.next();
-    const [main, sub] = [body.next(), body.next()];
+    const main = body.next();
+    const sub = body.next();
     body.u32();
-    const [done, key] = [body.next(), body.rest()];
+    const done = body.next();
+    const key = body.rest();
     const stage = first?.main === main ? 'keys' : 'log';
     const mark = concatBytes(utf8(`${main} ${sub} ${stage} `), key);
     return { pending: first === undefined ? [] : [restOf(first, key, done), ...later], mark };
@@ -77,8 +79,10 @@ function decodeSweep(location: string, { key, value }: EngineEntry): Sweep {
     const changeCount = body.next();
     const leaseId = body.optionalId();
     const listed = Array.from({ length: body.next() }, () => {
-      const [sub, count] = [body.next(), body.next()];
-      const [start, end] = [body.raw(body.next()), body.raw(body.next())];
+      const sub = body.next();
+      const count = body.next();
+      const start = body.raw(body.next());
+      const end = body.raw(body.next());
       return { sub, count, start, end: end.length === 0 ? undefined : end };
     });
     const all = { sub: 0, count: changeCount, start: EMPTY_BYTES, end: undefined };

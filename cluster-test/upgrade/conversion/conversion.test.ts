@@ -112,7 +112,7 @@ t.test('a missing or corrupt record fails the conversion, or is not needed', asy
       const engines = await enginesWith(damaged);
       const error = await convert(engines).then(
         () => undefined,
-        (thrown: Error) => thrown,
+        (thrown: unknown) => thrown as Error,
       );
       if (error !== undefined) {
         causes.add(/is corrupt: (.*) salvage of 0\.9\.0/.exec(error.message)![1]!);
@@ -185,7 +185,8 @@ t.test('the records that describe the member survive, and the check is done', as
 
 t.test('an old backup is verified, and becomes a stream of today', async (t) => {
   const { keys } = frozen.backup;
-  const [header, stream] = [bytes(frozen.backup.header), bytes(frozen.backup.stream)];
+  const header = bytes(frozen.backup.header);
+  const stream = bytes(frozen.backup.stream);
   const upgrade = (...pieces: Uint8Array[]) =>
     upgradeSnapshot({ header, pieces }, new MemoryEngine());
   const old = new LegacySnapshotCheck(header);

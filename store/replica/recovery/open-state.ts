@@ -53,17 +53,7 @@ export async function openReplicaState(
   const isSuspect = hasPeers(config) && (await countStart(disk));
   try {
     if (isSuspect) logger.warn('checking the whole state after repeated crashes at startup');
-    const engine = await openCurrentLayout(engines, {
-      ...options,
-      clusterId: config.clusterId,
-      tuning: tuningWith(config.tuning),
-      indexBytes: config.memory?.indexBytes,
-      keepsOldFormat: config.keepsOldFormat,
-      open: { isSuspect, isOnlyCopy: !hasPeers(config) },
-      onBegin: () => options.onStartStep?.('converting the state'),
-      // A conversion that is cut, or lacks space, is no sign of corruption.
-      onRead: () => forgetStarts(disk),
-    });
+    const engine = await openEngine(options, isSuspect);
     // Checked first, because opening records `config.peers` as the founding members.
     const hasFounders = engine.getSync(META_KEYS.schema) !== undefined;
     if (!hasFounders) await checkReplay(options, engine, hasFounders);
@@ -94,6 +84,22 @@ export async function openReplicaState(
       throw final;
     }
   }
+}
+
+/** Converts a state of an earlier release first (S60). */
+function openEngine(options: ReplicaOptions, isSuspect: boolean): Promise<KvEngine> {
+  const { config, engines, disk } = options;
+  return openCurrentLayout(engines, {
+    ...options,
+    clusterId: config.clusterId,
+    tuning: tuningWith(config.tuning),
+    indexBytes: config.memory?.indexBytes,
+    keepsOldFormat: config.keepsOldFormat,
+    open: { isSuspect, isOnlyCopy: !hasPeers(config) },
+    onBegin: () => options.onStartStep?.('converting the state'),
+    // A conversion that is cut, or lacks space, is no sign of corruption.
+    onRead: () => forgetStarts(disk),
+  });
 }
 
 function withOverlay(

@@ -30,17 +30,13 @@ export async function openShared(
   const directory = await openSharedDirectory(planMember(options).directory);
   const { path, folder, held } = directory;
   const clock = new RealClock();
-  const logger = adaptLogger(
-    options.logger ?? libraryLogger('keelson/store', clock),
-    new Map(),
-    {},
-  );
+  const given = options.logger ?? libraryLogger('keelson/store', clock);
+  const logger = adaptLogger(given, new Map(), {});
   let { bootstrap } = options;
   const start = async (): ReturnType<typeof startMemberThread> => {
-    const plan = planMember({ ...options, directory: path, bootstrap });
-    const config = { ...plan.config, keepsOldFormat };
+    const { config, ...plan } = planMember({ ...options, directory: path, bootstrap });
     const shared = { isShared: true, isUnsynced: !maySync(), directoryId: held.id };
-    return startMemberThread({ ...plan, ...shared, config }, logger);
+    return startMemberThread({ ...plan, ...shared, config: { ...config, keepsOldFormat } }, logger);
   };
   const network = new HostNetwork({ directory, clock, logger, start });
   const { random } = systemRandom();
