@@ -196,7 +196,9 @@ export class SnapshotStreamParser {
       this.#missingBytes -= piece.length;
       return;
     }
-    const bytes = this.#rest.length === 0 ? piece : Buffer.concat([...this.#rest, piece]);
+    const joined = this.#rest.length === 0 ? piece : Buffer.concat([...this.#rest, piece]);
+    // Each record takes several views, and those of a `Buffer` cost more.
+    const bytes = new Uint8Array(joined.buffer, joined.byteOffset, joined.length);
     const reader = new VarintReader(bytes);
     let start = 0;
     for (;;) {
