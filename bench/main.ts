@@ -69,6 +69,7 @@ const NUMBERS = [
   'tries',
   'rounds',
   'gib',
+  'value-bytes',
   'members',
   'minutes',
   'puts',
@@ -108,6 +109,7 @@ const FLAGS = {
   tries: { type: 'string', default: '20' },
   rounds: { type: 'string', default: '5' },
   gib: { type: 'string' },
+  'value-bytes': { type: 'string', default: '8000' },
   members: { type: 'string' },
   sizes: { type: 'string', default: '0,0.2,2,8' },
   sides: { type: 'string', default: '' },
@@ -160,7 +162,9 @@ async function run(name: string, values: Values): Promise<number> {
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
   const clusterRun = { seconds, members: number('members'), beside };
-  if (name === 'backup') return benchBackup(Number(values.gib), runtimes, beside);
+  if (name === 'backup') {
+    return benchBackup({ gib: number('gib'), valueBytes: number('value-bytes') }, runtimes, beside);
+  }
   if (name === 'quiet') return benchQuiet(seconds, values.fs, beside);
   if (name === 'library') return benchLibrary(number('rounds'), beside);
   if (name === 'expiry') return benchExpiry(number('leases'), number('members'), beside);

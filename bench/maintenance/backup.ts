@@ -19,10 +19,18 @@ import { processUsage } from '../harness/process-usage';
 import { fill } from './data';
 
 const GIB = 2 ** 30;
+/** About what a key and its revisions add to a value. */
+const RECORD_BYTES = 100;
+
+/** The size of all values, and of each. */
+interface Size {
+  readonly gib: number;
+  readonly valueBytes: number;
+}
 
 /** Prints a table, and returns the exit code. */
 export async function benchBackup(
-  gib: number,
+  size: Size,
   runtimes: readonly Runtime[],
   beside: readonly Build[],
 ): Promise<number> {
@@ -39,12 +47,12 @@ export async function benchBackup(
   const pathOf = (name: string): string => join(workspace.directory, name);
   try {
     const restore = ['snapshot', 'restore', pathOf('etcd.db'), '--name=default', '--data-dir'];
-    const backups = [await backUp({ command: 'etcd' }, gib, pathOf('etcd.db'))];
+    const backups = [await backUp({ command: 'etcd' }, size, pathOf('etcd.db'))];
     const restores = [await timed(restorer, [...restore, pathOf('etcd')])];
     const sides = sidesOf(beside, runtimes);
     for (const [index, { execPath, command }] of sides.entries()) {
       const launch = { command: execPath, leadingArgs: [command, 'etcd'] };
-      backups.push(await backUp(launch, gib, pathOf(`${index}.db`)));
+      backups.push(await backUp(launch, size, pathOf(`${index}.db`)));
       restores.push(await timed(execPath, [command, ...restore, pathOf(String(index))]));
     }
     printHead(
@@ -68,13 +76,19 @@ export async function benchBackup(
 }
 
 /** Fills a new member, and saves its backup. The figures are in seconds. */
-async function backUp(launch: EtcdOptions, gib: number, file: string): Promise<Result> {
-  const flags = [`--quota-backend-bytes=${Math.ceil(2 * gib) * GIB}`];
+async function backUp(
+  launch: EtcdOptions,
+  { gib, valueBytes }: Size,
+  file: string,
+): Promise<Result> {
+  const flags = [
+    `--quota-backend-bytes=${Math.ceil(2 * gib * (1 + RECORD_BYTES / valueBytes)) * GIB}`,
+  ];
   const plan = await planEtcdCluster(1);
   const member = await startMember(plan, 0, { ...launch, flags, isOnDisk: true });
   const client = new EtcdClient([member.url], 1);
   try {
-    await fill(client, gib * GIB);
+    await fill(client, gib * GIB, valueBytes);
     const cpuSeconds = (): number => processUsage(member.process.pid).cpuSeconds;
     const before = cpuSeconds();
     const save = [`--endpoints=${member.url}`, '--command-timeout=1h', 'snapshot', 'save', file];

@@ -18,16 +18,26 @@ let noise: Buffer | undefined;
 
 /** The key with this number, and a new value. */
 export function pairOf(number: number): Pair {
+  return sizedPair(number, VALUE_BYTES);
+}
+
+function sizedPair(number: number, valueBytes: number): Pair {
   noise ??= randomBytes(NOISE_BYTES);
-  const start = randomInt(NOISE_BYTES - VALUE_BYTES);
-  return [groupKey('large', number), noise.subarray(start, start + VALUE_BYTES)];
+  const start = randomInt(NOISE_BYTES - valueBytes);
+  return [groupKey('large', number), noise.subarray(start, start + valueBytes)];
 }
 
 /** Writes `bytes` of values in key order, and returns the number of keys. */
-export async function fill(client: EtcdClient, bytes: number): Promise<number> {
-  const requests = Math.ceil(bytes / VALUE_BYTES / PAIRS_PER_TXN);
+export async function fill(
+  client: EtcdClient,
+  bytes: number,
+  valueBytes = VALUE_BYTES,
+): Promise<number> {
+  const requests = Math.ceil(bytes / valueBytes / PAIRS_PER_TXN);
   const put = (txn: number): Promise<void> => {
-    const pairs = Array.from({ length: PAIRS_PER_TXN }, (_, i) => pairOf(txn * PAIRS_PER_TXN + i));
+    const pairs = Array.from({ length: PAIRS_PER_TXN }, (_, i) =>
+      sizedPair(txn * PAIRS_PER_TXN + i, valueBytes),
+    );
     return waitFor('the store accepts a transaction', () => client.putAll(pairs));
   };
   await runLoad(put, { inFlight: 4, requests });
