@@ -128,6 +128,7 @@ module.exports = tseslint.config(
       'cli/commands/{explore/explore,up/detach}.ts',
       'runtime/library/store/shared/{deadline-file,lock-owners,shared-directory}.ts',
       'runtime/{apiserver/audit-file,cluster/up-file,cluster/supervisor/child-process}.ts',
+      'runtime/admin/spill-file.ts',
     ],
     rules: {
       'no-restricted-imports': [

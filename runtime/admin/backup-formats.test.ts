@@ -85,7 +85,8 @@ t.test('every format is identified, verified, listed and restored alike', async 
   }
   const restore = (name: string, to: string) =>
     restoreMember(pathOf(name), { dataDir: pathOf(to), bumpRevision: 0 });
-  const [first, second] = [await restore('released', 'a'), await restore('released', 'b')];
+  const first = await restore('released', 'a');
+  const second = await restore('released', 'b');
   t.has(first, { keys: 2, revision: 6, identity: { clusterId: second.identity.clusterId } });
   t.not((await restore('current', 'c')).identity.clusterId, first.identity.clusterId);
   t.notOk(readdirSync(first.root).includes('.converting'));

@@ -13,7 +13,7 @@ function useTmpdir(t: Test, directory: string): void {
   });
 }
 
-t.test('it gives back every part, and leaves no name in the directory', async (t) => {
+t.test('it gives back every part, and leaves no name in the directory', (t) => {
   const directory = t.testdir();
   useTmpdir(t, directory);
   const file = new SpillFile(64);
@@ -23,11 +23,13 @@ t.test('it gives back every part, and leaves no name in the directory', async (t
   const read = parts.map(({ length }, i) => Buffer.from(file.read(offsets[i]!, length)));
   t.same(read, parts);
   t.same(readdirSync(directory), []);
+  t.end();
 });
 
-t.test('it needs its directory only beyond its memory, and names the remedy', async (t) => {
+t.test('it needs its directory only beyond its memory, and names the remedy', (t) => {
   useTmpdir(t, join(t.testdir(), 'absent'));
   const file = new SpillFile(64);
   file.append(Buffer.alloc(64));
   t.throws(() => file.append(Buffer.of(1)), /absent: ENOENT.*set TMPDIR/);
+  t.end();
 });

@@ -7,18 +7,20 @@ import { firstRevision, type RevisionSettings } from '../first-revision';
 import { REGISTRY } from '../migrate/migration';
 import { decodeSnapshotHeader, ForeignSnapshot, restoreForeign } from '../state';
 import { StateRestore, StateStore, type RestoredCluster, type RestoreTarget } from '../state';
-import type { SnapshotStream } from './current-format';
 import type { OfflineMember } from './offline-member';
 import { openSnapshotFile, readState, verifiedDigest } from './snapshot-file';
 import type { OnProgress } from './progress';
 
-/** The content of a snapshot file, which need not exist. It has today's format. */
-export interface StreamedSnapshot extends SnapshotStream {
+/** The content of a snapshot file, which need not exist. */
+export interface StreamedSnapshot {
+  readonly header: Uint8Array;
+  /** Each call reads the state from its start. */
+  readonly pieces: () => AsyncIterable<Uint8Array>;
   /** The SHA-256 at the end of the file, in hex, if there is a file. */
   readonly digest?: string;
 }
 
-/** keelson's snapshot, or another store's. */
+/** keelson's snapshot in today's format, or another store's. */
 export type Restorable = StreamedSnapshot | ForeignSnapshot;
 
 /** A snapshot, and the revision at which the new cluster starts. */

@@ -262,7 +262,8 @@ export function trailingDigest(
   return withFile(path, async (file) => {
     const hash = createHash('sha256');
     // One is hashed while the other is read. New ones would cost half as much again to collect.
-    let [chunk, spare] = [Buffer.allocUnsafe(READ_BYTES), Buffer.allocUnsafe(READ_BYTES)];
+    let chunk = Buffer.allocUnsafe(READ_BYTES);
+    let spare = Buffer.allocUnsafe(READ_BYTES);
     let loadedBytes = 0;
     for (let at = 0; at < length; at += loadedBytes) {
       onProgress?.('checking', at);

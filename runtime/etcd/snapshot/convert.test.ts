@@ -303,7 +303,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
     }
   });
 
-  await t.test('lose no key unnoticed through a flipped bit in the tree', async (t) => {
+  await t.test('lose no key unnoticed through a flipped bit in the tree', (t) => {
     const intact = convert(database);
     const size = database.readUInt32LE(24);
     const random = new SeededRandom('bbolt');
@@ -324,6 +324,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
       }
     }
     t.ok(rejected > 15, `${rejected} rejected`);
+    t.end();
   });
 
   await t.test('include a data directory, once etcd has shut down', async (t) => {

@@ -4,7 +4,6 @@
  */
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { CommandError } from '../../../base/failure';
-import { inCurrentFormat } from '../../../store/backup/current-format';
 import type { OnProgress } from '../../../store/backup/progress';
 import type { Restorable } from '../../../store/backup/restore';
 import { isEtcdSnapshot, openSnapshotFile, readState } from '../../../store/backup/snapshot-file';
@@ -12,6 +11,7 @@ import { trailingDigest, verifiedDigest } from '../../../store/backup/snapshot-f
 import type { Revision } from '../../../store/kv';
 import { isLegacySnapshot } from '../../../store/legacy';
 import { ForeignSnapshot, type ForeignChange, type ForeignState } from '../../../store/state';
+import { inCurrentFormat } from '../../admin/current-format';
 import { Bbolt, type BboltFile } from './bbolt';
 import { checkOrigin, HASH_BYTES } from './etcd-file-check';
 import { readEtcdState, type EtcdState } from './etcd-state';

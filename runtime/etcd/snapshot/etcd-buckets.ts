@@ -42,7 +42,10 @@ export class EtcdBuckets {
 
   /** Takes the records in the order of a snapshot. */
   add({ key, value, change }: CheckedRecord): void {
-    if (change !== undefined) return this.#addChange(change);
+    if (change !== undefined) {
+      this.#addChange(change);
+      return;
+    }
     switch (key[0] as number) {
       case NAMESPACE.lease: {
         const { leaseId: id, ttlSeconds: ttl, ...lease } = decodeLease(LOCATION, key, value);

@@ -264,7 +264,7 @@ t.test('a backup may be replaced, and a damaged one is rejected', async (t) => {
   }
 });
 
-t.test('reused buffers leave nothing in the gaps of later pages', async (t) => {
+t.test('reused buffers leave nothing in the gaps of later pages', (t) => {
   const writer = new BboltWriter();
   for (const name of ['a', 'b']) {
     writer.add(Buffer.from('key'), Buffer.alloc(4000, 0xff));
@@ -273,9 +273,10 @@ t.test('reused buffers leave nothing in the gaps of later pages', async (t) => {
   }
   writer.endBucket('empty');
   t.notOk(writer.take().includes(0xff));
+  t.end();
 });
 
-t.test('trees of any height have their entries, and no branch with one child', async (t) => {
+t.test('trees of any height have their entries, and no branch with one child', (t) => {
   const value = Buffer.alloc(4000);
   for (const length of [0, 1, 2, 118, 119, 120, 121, 237, 238, 118 * 119 + 2]) {
     const keys = Array.from({ length }, (_, i) => String(100_000 + i));
@@ -291,6 +292,7 @@ t.test('trees of any height have their entries, and no branch with one child', a
       if (bytes[page + 8] === BRANCH && bytes[page + 10]! < 2) t.fail(`a branch at ${page}`);
     }
   }
+  t.end();
 });
 
 t.test('a store that is spooled to disk', async (t) => {

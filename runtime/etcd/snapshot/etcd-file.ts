@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { RealDisk } from '../../../base/node';
-import { inCurrentFormat } from '../../../store/backup/current-format';
 import { partialPath, writeBackup } from '../../../store/backup/snapshot-file';
 import type { BeforeReplace, SnapshotFileHead } from '../../../store/backup/snapshot-file';
 import { SnapshotCheck } from '../../../store/state';
+import { inCurrentFormat } from '../../admin/current-format';
 import { BboltWriter } from './bbolt-writer';
 import { EtcdBuckets } from './etcd-buckets';
 import { HASH_BYTES } from './etcd-file-check';

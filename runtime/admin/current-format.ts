@@ -1,29 +1,23 @@
 /** Lets the readers of a backup take the stream of any release. */
 import { rmSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
-import { openLevelEngine } from '../engine/level/level-engine';
-import { isLegacySnapshot, upgradeSnapshot } from '../legacy';
-
-/** A snapshot that can be read many times. */
-export interface SnapshotStream {
-  readonly header: Uint8Array;
-  /** Each call reads the state from its start. */
-  readonly pieces: () => AsyncIterable<Uint8Array>;
-}
+import type { StreamedSnapshot } from '../../store/backup/restore';
+import { openLevelEngine } from '../../store/engine/level/level-engine';
+import { isLegacySnapshot, upgradeSnapshot } from '../../store/legacy';
+import { makePrivateDirectory } from '../data-dir/data-directory';
 
 /**
  * Runs `use` on the snapshot in today's format. That of a release up to 0.9.0 is in key order, so
  * it is read once, verified, and sorted in the new directory `scratch`, which is removed afterwards.
  */
 export async function inCurrentFormat<T>(
-  snapshot: SnapshotStream,
+  snapshot: StreamedSnapshot,
   scratch: string,
-  use: (snapshot: SnapshotStream) => Promise<T>,
+  use: (snapshot: StreamedSnapshot) => Promise<T>,
 ): Promise<T> {
   const { header } = snapshot;
   if (!isLegacySnapshot(header)) return use(snapshot);
   const remove = (): void => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
-  await mkdir(scratch, { recursive: true, mode: 0o700 });
+  makePrivateDirectory(scratch);
   process.once('exit', remove);
   try {
     const engine = await openLevelEngine({ directory: scratch, isCompressed: false });
