@@ -7,7 +7,7 @@ import { makePrivateDirectory } from '../data-dir/data-directory';
 
 /**
  * Runs `use` on the snapshot in today's format. That of a release up to 0.9.0 is in key order, so
- * it is read once, verified, and sorted in the new directory `scratch`, which is removed afterwards.
+ * it is read once, verified, and sorted in the new directory `scratch`, which is then removed.
  */
 export async function inCurrentFormat<T>(
   snapshot: StreamedSnapshot,

@@ -9,7 +9,7 @@ import { CommandError } from '../../base/failure';
 
 const MEMORY_BYTES = 16 * 1024 * 1024;
 
-/** Its calls block, since a thread switch would cost ten times as much as a small read. */
+/** A temporary file. Its calls block, since a thread switch costs far more than a small read. */
 export class SpillFile {
   /** What follows the file. */
   #tail: Buffer;

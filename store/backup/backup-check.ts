@@ -9,7 +9,7 @@ export interface BackupCheck extends Pick<SnapshotCheck, 'offset' | 'keys' | 'lo
   };
 }
 
-/** It verifies all that a restore does, including the state hash. */
+/** A check that verifies all that a restore does, including the state hash. */
 export function backupCheckOf(header: Uint8Array): BackupCheck {
   return isLegacySnapshot(header)
     ? new LegacySnapshotCheck(header)

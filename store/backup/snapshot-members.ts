@@ -1,7 +1,6 @@
 /** Reads which members a backup has, without reading its keys. */
 import { isStoreError } from '../errors';
-import { isLegacySnapshot } from '../legacy';
-import { END_BYTES, membersAtEnd } from '../legacy/snapshot-members';
+import { END_BYTES, isLegacySnapshot, membersAtEnd } from '../legacy';
 import { decodeMember, NAMESPACE, type MemberRecord } from '../mvcc';
 import { SnapshotStreamParser } from '../state';
 import { readState, readStateEnd, type SnapshotFile } from './snapshot-file';
@@ -12,7 +11,7 @@ export async function readSnapshotMembers(file: SnapshotFile): Promise<readonly 
   return membersAtEnd(file.header, Buffer.from(await readStateEnd(file, END_BYTES)));
 }
 
-/** The same for a stream, in which one cannot seek. Other bytes may follow its state. */
+/** The members of a stream, in which one cannot seek. Other bytes may follow its state. */
 export async function streamedMembers(
   header: Uint8Array,
   pieces: AsyncIterable<Uint8Array>,

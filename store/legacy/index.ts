@@ -8,3 +8,4 @@ export {
   type UpgradedSnapshot,
 } from './snapshot-import';
 export { hasLegacyLayout } from './stored-state';
+export { END_BYTES, membersAtEnd } from './snapshot-members';

@@ -14,7 +14,7 @@ export interface BboltFile {
 interface Walk {
   /** A byte for each page. A page has one parent, so a second visit is a cycle or an overlap. */
   readonly visited: Uint8Array;
-  /** Those of every leaf element. */
+  /** The flags that every leaf element must have. */
   readonly flags?: number;
   readonly isReverse?: boolean;
 }

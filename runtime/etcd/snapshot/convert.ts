@@ -1,5 +1,5 @@
 /**
- * Opens a backup for a restore, whether keelson or etcd wrote it. A file from `etcdctl snapshot save`
+ * Opens a backup of keelson or etcd for a restore. A file from `etcdctl snapshot save`
  * is etcd's database followed by its SHA-256; a member's `db` has no checksum.
  */
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs';

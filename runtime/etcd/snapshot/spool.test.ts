@@ -25,7 +25,7 @@ function diskOf(t: Test, prepare: (file: DiskFile) => unknown) {
   return { directory, disk };
 }
 
-/** Appends parts of 1 MiB from two buffers in turn, each filled with its number. 16 stay in memory. */
+/** Appends numbered parts of 1 MiB from two buffers in turn. The first 16 stay in memory. */
 async function filled(t: Test, disk: ScratchDisk, count: number): Promise<Spool> {
   const spool = new Spool(disk);
   t.teardown(() => spool.close());

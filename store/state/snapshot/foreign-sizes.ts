@@ -28,7 +28,7 @@ export class ForeignSizes {
     this.#keptFrom = keptFrom;
   }
 
-  /** Whether to store a change. Once {@link finish} must fail, the rest is seen only to name all. */
+  /** Whether to store a change. Once {@link finish} must fail, it only collects names. */
   admit(main: number, key: Uint8Array, value: Uint8Array | undefined): boolean {
     if (this.#latest.size > 0) this.#supersede(main, bytesId(key));
     const bytes = key.length + (value?.length ?? 0);

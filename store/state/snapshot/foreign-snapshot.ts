@@ -2,8 +2,9 @@
  * Turns the changes, leases and users of another store into records, in one pass. What a snapshot's
  * header would say follows from the index that is built on the way, so it is known only at the end.
  */
-import { createHash } from 'node:crypto';
 import { assert } from '../../../base/assert';
+import { hexDigest } from '../../../base/digest';
+import { bytesId } from '../../../base/encoding/bytes';
 import { hash128ToHex } from '../../../base/encoding/hash128';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../../auth';
@@ -84,7 +85,7 @@ export class ForeignSnapshot {
     return this.#known().keys;
   }
 
-  /** It covers the content, since the files of two members differ even if their data is equal. */
+  /** A digest of the content, since two members' files differ even if their data is equal. */
   get digest(): string {
     return this.#known().digest;
   }
@@ -119,12 +120,10 @@ export class ForeignSnapshot {
     const missingLeases = [...leaseIds].filter(
       (id) => !state.leases.has(id) && index.countOfLease(id) > 0,
     );
-    const hash = createHash('sha256').update(JSON.stringify([this.madeMs, fingerprint]));
-    for (const record of tableRecords(state, missingLeases)) {
-      hash.update(record.key).update(record.value);
-      yield record;
-    }
-    const digest = hash.digest('hex');
+    const tables = tableRecords(state, missingLeases);
+    yield* tables;
+    const tableTexts = tables.map(({ key, value }) => bytesId(key) + bytesId(value));
+    const digest = hexDigest('sha256', JSON.stringify([this.madeMs, fingerprint, tableTexts]));
     this.#summary = { start, keys: index.keys, digest, missingLeases, largeKeys };
   }
 

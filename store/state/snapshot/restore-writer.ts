@@ -58,7 +58,7 @@ export interface SavedState {
   readonly revision: Revision;
   readonly compactRevision: Revision;
   readonly start: HistoryStart;
-  /** Of all its changes. */
+  /** The index of all its changes. */
   readonly index: KeyIndex;
 }
 
