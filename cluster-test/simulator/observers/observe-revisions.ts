@@ -3,9 +3,8 @@ import { utf8 } from '../../../base/encoding/bytes';
 import type { Simulator } from '../../../base/test-support/simulator/simulator';
 import type { Revision, WatchEvent } from '../../../store/kv';
 import { ALL_KEYS } from '../../../store/key-range';
-import { tombstone } from '../../../store/mvcc';
+import { changeKey, decodeChange, tombstone, type StoredPut } from '../../../store/mvcc';
 import type { BatchResult, StateStore } from '../../../store/state';
-import { RecordReader } from '../../../store/state/read/record-reader';
 import type { Timeline } from '../../fault-injection/check/timeline';
 import type { TrueHistory } from '../../fault-injection/check/true-history';
 import { eventRecordOf } from '../../fault-injection/load/stored-text';
@@ -45,7 +44,7 @@ export function observeRevisions(observers: RevisionObservers, batch: VisibleBat
 
 /** A transaction of the workloads has at most one delete, whose keys are in order. */
 function storedEvents(revision: Revision, state: StateStore, truth: TrueHistory): WatchEvent[] {
-  const { index, fileSource, tuning } = state;
+  const { index, fileSource } = state;
   const events = [...truth.keysAt(revision - 1).keys()]
     .sort()
     .map((key) => utf8(key))
@@ -53,14 +52,12 @@ function storedEvents(revision: Revision, state: StateStore, truth: TrueHistory)
     .map((key): WatchEvent => {
       return { kind: 'delete', keyValue: tombstone(key, revision), previous: undefined };
     });
-  const records = new RecordReader({ engine: fileSource.engine, tuning });
+  const { engine } = fileSource;
   const puts = index.versions(ALL_KEYS, revision).filter(({ main }) => main === revision);
-  for (const put of puts.sort((a, b) => a.sub - b.sub)) {
-    events.splice(put.sub, 0, {
-      kind: 'put',
-      keyValue: records.readSync(put),
-      previous: undefined,
-    });
+  for (const { sub } of puts.sort((a, b) => a.sub - b.sub)) {
+    const key = changeKey(revision, sub);
+    const put = decodeChange(engine.location, key, engine.getSync(key) as Uint8Array) as StoredPut;
+    events.splice(sub, 0, { kind: 'put', keyValue: put.keyValue, previous: undefined });
   }
   return events;
 }

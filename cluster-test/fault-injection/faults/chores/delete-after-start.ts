@@ -1,4 +1,4 @@
-/** A large delete that meets replicas which have just loaded their index, or verify their tables. */
+/** A large delete that meets replicas which have just started, and may still verify tables. */
 import { NO_ID } from '../../../../base/encoding/hex-id';
 import { hasCode } from '../../../../base/error';
 import type { KvClient } from '../../../../store/wire';
