@@ -31,7 +31,7 @@ import { checkHello, CLOSE_CODES, helloTo, UNDIALLED } from './hello';
 import type { KnownPeer, Refusal } from './hello';
 import { isBulk, OutboundQueue } from './outbound-queue';
 import type { PeerContext } from './peer-context';
-import type { FrameInTransit, PeerStatus } from './transport';
+import type { PeerOptions, FrameInTransit, PeerStatus } from './transport';
 
 const RECONNECT_MIN_MS = 50;
 const LOG_EVERY_MS = 60_000;
