@@ -198,6 +198,18 @@ t.test('a start forgets the keys whose history was removed after the index', asy
   t.same([again.removal.isHistoryDue, again.index.deletedKeysBytes()], [false, 0]);
 });
 
+t.test('removal stays due until the deleted keys are forgotten', async (t) => {
+  const { bench, store, removal } = await open();
+  await bench.apply(putAll('c', 40), remove('k', 'l'), put('z', ''), compact(6));
+  await store.compactSlice(1_000);
+  t.same([await recordsOf(bench), removal.isHistoryDue, removal.isDoneBelow(6)], [1, true, false]);
+  await settle(store);
+  t.same(
+    [removal.isHistoryDue, removal.isDoneBelow(6), removal.isDoneBelow(7)],
+    [false, true, false],
+  );
+});
+
 t.test('a closed state removes nothing', async (t) => {
   const { bench, store, removal } = await open();
   await bench.apply(putAll('c'), compact(4));

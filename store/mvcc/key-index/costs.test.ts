@@ -89,6 +89,16 @@ t.test('a large delete pauses after so many keys', (t) => {
   t.end();
 });
 
+t.test("the delete of a lease passes only the pages that have the lease's keys", (t) => {
+  const index = filled(70, SMALL);
+  for (const i of [3, 60]) index.put(firstPut(keyOf(i), 3, leaseOf(0)), i, 10);
+  const position = { main: 4 as Revision, sub: 0, isLast: true };
+  const change = { kind: 'deleteRange', ...position, range: ALL_KEYS, count: 2 } as const;
+  t.equal([...index.deleteRange({ ...change, leaseId: leaseOf(0) }, 1)].length, 1);
+  t.equal(index.keys, 68);
+  t.end();
+});
+
 t.test('the slots of leases without keys are used again, also after a load', (t) => {
   let index = filled(0);
   for (let round = 0; round < 3; round++) {

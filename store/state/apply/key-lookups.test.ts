@@ -30,7 +30,7 @@ t.test('a write reads nothing unless someone wants the previous value', async (t
   const { results } = await bench.apply(
     ...PUTS,
     { kind: 'txn', txn: { compare, success: [PUTS[1]!], failure: [] } },
-    txnOf([{ ...PUTS[2]!, ignoreLease: true } as Operation]),
+    txnOf([{ ...quiet(put('k2', '')), ignoreLease: true } as Operation]),
     quiet(remove('k5', 'k6')),
     { kind: 'leaseRevoke', leaseId: LEASE },
   );

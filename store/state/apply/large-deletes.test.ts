@@ -25,6 +25,7 @@ import {
   quiet,
   remove,
   settle,
+  times,
   TINY,
   txnOf,
 } from '../test-support';
@@ -222,6 +223,21 @@ t.test('a command that pauses for large values is applied once, after earlier on
   const versions = changes.map(({ events }) => events.map(({ keyValue }) => keyValue.version));
   t.strictSame(versions, [[1], [1], [1], [2, 2, 2], [3]]);
   t.equal(await (await exported(bench.store)).keys(), 'a=3 b=2 c=2');
+});
+
+t.test('many deletes and kept values let the event loop turn, and end a batch', async (t) => {
+  const batchLimits = { keysMax: 2, bytesMax: 24_000 };
+  const tuning = tuningWith({ ...TINY, batchLimits, turnBytes: 2_000 });
+  const ranges = times(4, (i) => quiet(remove(`k${100 + 3 * i}`, `k${103 + 3 * i}`)));
+  const kept = times(4, (i) => ({ ...quiet(put(`k${100 + i}`, '')), ignoreValue: true }));
+  for (const operations of [ranges, kept]) {
+    const { engine } = (await filled()).bench;
+    const bench = await Bench.open(engine, { tuning, wantsPrevious: () => false });
+    const pauses = t.capture(bench.store.ranges, 'pause', () => Promise.resolve());
+    const entries = bench.entries([txnOf(operations), txnOf([])]);
+    const { results } = await bench.store.apply(entries, CONF);
+    t.same([pauses().length, results.length], [2, 1]);
+  }
 });
 
 t.test('a lease with scattered keys takes only those with it (S9)', async (t) => {

@@ -8,7 +8,18 @@ import type { CommandBody } from '../../command';
 import type { KeyValue } from '../../kv';
 import { changeKey } from '../../mvcc';
 import { DEFAULT_TUNING, tuningWith, type StoreTuning } from '../../tuning';
-import { ALL, at, Bench, put, ReadCounter, remove, times, TINY, txnOf } from '../test-support';
+import {
+  ALL,
+  at,
+  Bench,
+  compact,
+  put,
+  ReadCounter,
+  remove,
+  times,
+  TINY,
+  txnOf,
+} from '../test-support';
 import type { RangeRead } from './range-reader';
 
 const KEYS = 20;
@@ -113,4 +124,18 @@ t.test('a read leaves out the changes that the index has got after its view', as
   const { keyValues, count, revision } = await listed;
   t.same([keysOf(keyValues), count, revision], [times(15, keyOf), KEYS, 3]);
   t.equal(keyValues[14]?.modRevision, 2);
+});
+
+t.test('a transaction that a compaction overtakes is read again, and no other', async (t) => {
+  const { engine, bench, store } = await counted([putAll(KEYS)], TINY);
+  const options = { revision: at(0), limit: 0, keysOnly: false, countOnly: false };
+  const read = { kind: 'range', range: ALL, ...options } as const;
+  const txn = { compare: [], success: [read, read], failure: [] };
+  const resume = engine.stallNextRead();
+  const reading = store.read(txn);
+  await bench.apply(put('z', ''), compact(4));
+  resume();
+  t.equal((await reading).revision, 4);
+  const old = { ...txn, success: [{ ...read, revision: at(3) }] };
+  await t.rejects(store.read(old), { code: 'STORE_COMPACTED' });
 });
