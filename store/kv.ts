@@ -179,7 +179,7 @@ export interface LeaseGrant {
 
 export interface OptimisticPutOptions {
   readonly leaseId?: string;
-  /** Ignored for a create, and by etcd. */
+  /** A create can only be `upkeep`. Ignored by etcd. */
   readonly quotaExemption?: QuotaExemption | undefined;
 }
 

@@ -12,7 +12,7 @@ export type AuthenticationResult =
       /** Set for a token that can end: its expiry on the wall clock, or else `Infinity`. */
       readonly expiresMs?: number;
     }
-  /** The reason appears in a TokenReview; a 401 never reveals it. */
+  /** The reason appears in a TokenReview and in the log; a 401 never reveals it. */
   | { readonly kind: 'rejected'; readonly reason?: string }
   | { readonly kind: 'notMine' };
 

@@ -289,8 +289,12 @@ async function authentication(
   const result = await identify(context.request, parts.authenticators);
   const user = userOf(result, context.request, parts);
   parts.metrics.authentications.increment([user === undefined ? 'failure' : 'success']);
-  if (user === undefined && bearerToken(context.request) !== undefined) {
-    parts.invalidTokens.note(context.request.remoteAddress, { auditId: context.auditId });
+  const invalidToken = user === undefined ? bearerToken(context.request) : undefined;
+  if (invalidToken !== undefined) {
+    const reason = result.kind === 'rejected' ? result.reason : undefined;
+    // A webhook's reason may quote the token.
+    const cause = reason?.includes(invalidToken) === false && { reason };
+    parts.invalidTokens.note(context.request.remoteAddress, { auditId: context.auditId, ...cause });
   }
   // Failed authentications are audited too.
   if (user === undefined) return audited(parts, context, () => Promise.reject(unauthorized()));

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { ServiceAccountTokens } from '../../apiserver/auth';
 import { get1 } from '../../apiserver/test-support/tls-client';
+import { hasCode } from '../../base/error';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { reserveAddress } from '../../base/test-support/free-ports';
@@ -18,7 +19,9 @@ import { openStore } from '../store-entry';
 import { startApiServer } from './start-apiserver';
 import { storeLedger } from './token-ledger';
 
-const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
+const warnings: unknown[] = [];
+const logger = { ...nullLogger, warn: (...line: unknown[]) => void warnings.push(line) };
+const context = { clock: new RealClock(), random: systemRandom().random, logger };
 const root = t.testdir();
 const issuer = 'https://issuer.test';
 const DEFAULT = '/api/v1/namespaces/default';
@@ -103,6 +106,7 @@ t.test('a removal ends the signing of tokens, and keeps those that were issued',
   let count = 0;
   const isRejected = async () => (await statusOf(await signLike(unused, `${count++}`))) === 401;
   await pollUntil(isRejected, 'the removal counts');
+  t.match(JSON.stringify(warnings), /"invalid token",{[^}]*not on record/, 'the log says why');
   t.equal(await statusOf(await signLike(bound, 'beside its Secret')), 401);
   const spec = { token: await signLike(unused, 'reviewed') };
   t.match(await post('/apis/authentication.k8s.io/v1/tokenreviews', { spec }), {
@@ -112,19 +116,34 @@ t.test('a removal ends the signing of tokens, and keeps those that were issued',
   for (const token of [unused, old, inSecret, await issue()]) t.equal(await statusOf(token), 200);
 });
 
-t.test('a full store does without a record, but only until a removal', async (t) => {
-  const failing = (code: 'STORE_NO_SPACE' | 'RAFT_NO_LEADER', hasWithdrawals = false) => {
+t.test('a full store records tokens', async (t) => {
+  await using store = await openStore({ directory: join(root, 'full'), quotaBytes: 1 << 20 });
+  let fillers = 0;
+  const isFull = () =>
+    store.put(`filler/${fillers++}`, new Uint8Array(1 << 19)).then(
+      () => false,
+      (error: unknown) => hasCode(error, 'STORE_NO_SPACE'),
+    );
+  await pollUntil(isFull, 'the store is full');
+  const ledger = storeLedger(store, context.clock);
+  await ledger.record('issued', 2 ** 32);
+  t.equal(await ledger.admits('from 0.9.0', 2 ** 32), true);
+  t.equal((await store.count({ prefix: 'keelson/tokens/' })).count, 2);
+});
+
+t.test('no token is issued without its record, and the error names the cause', async (t) => {
+  const failing = (code: 'STORE_NO_SPACE' | 'RAFT_NO_LEADER') => {
     const store = {
       get: () => Promise.resolve({}),
-      memberList: () => Promise.resolve({ hasWithdrawals }),
-      txn: () => Promise.reject(storeError(code, code)),
+      memberList: () => Promise.resolve({}),
+      txn: () => Promise.resolve({}),
+      optimisticPut: () => Promise.reject(storeError(code, code)),
     };
     return storeLedger(store as unknown as Store, context.clock);
   };
-  t.equal(await failing('STORE_NO_SPACE').admits('token', 1), true);
-  await t.resolves(failing('STORE_NO_SPACE').record('token', 1));
-  await t.rejects(failing('STORE_NO_SPACE', true).record('token', 1), { code: 'STORE_NO_SPACE' });
-  await t.rejects(failing('RAFT_NO_LEADER').admits('token', 1), { code: 'RAFT_NO_LEADER' });
+  t.equal(await failing('STORE_NO_SPACE').admits('token', 1), true, 'at a full member of 0.9.0');
+  await t.rejects(failing('STORE_NO_SPACE').record('token', 1), /Internal error.*STORE_NO_SPACE/);
+  await t.rejects(failing('RAFT_NO_LEADER').admits('token', 1), /RAFT_NO_LEADER/);
 });
 
 t.test('a record goes a day after its token has expired', async (t) => {

@@ -9,11 +9,11 @@
  */
 import { createHash } from 'node:crypto';
 import type { TokenLedger } from '../../apiserver/auth';
+import { translated } from '../../apiserver/storage';
 import { EMPTY_BYTES, utf8 } from '../../base/encoding/bytes';
-import { NO_ID } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import type { Clock } from '../../base/ports/clock';
-import type { Kv } from '../../store';
+import type { Kv, Revision } from '../../store';
 import type { Membership } from '../../store/membership';
 
 const PREFIX = 'keelson/tokens/';
@@ -22,40 +22,37 @@ const KEPT_SECONDS = 24 * 60 * 60;
 
 /** A ledger in the store of keelson's replicas. */
 export function storeLedger(
-  store: Pick<Kv, 'get' | 'txn'> & Pick<Membership, 'memberList'>,
+  store: Pick<Kv, 'get' | 'optimisticPut' | 'txn'> & Pick<Membership, 'memberList'>,
   clock: Pick<Clock, 'wallMs'>,
 ): TokenLedger {
-  const needsRecord = async (): Promise<boolean> =>
-    (await store.memberList()).hasWithdrawals === true;
-  const write = async (token: string, expirySeconds: number): Promise<void> => {
+  const record = async (token: string, expirySeconds: number): Promise<void> => {
     const keptFrom = Math.floor(clock.wallMs() / 1000) - KEPT_SECONDS;
-    const expired = { start: utf8(PREFIX), end: utf8(folderOf(keptFrom)) };
-    const key = keyOf(token, expirySeconds);
-    await store.txn({
-      compare: [],
-      success: [
-        { kind: 'deleteRange', range: expired, withPrevious: false },
-        { kind: 'put', key, value: EMPTY_BYTES, leaseId: NO_ID, withPrevious: false },
-      ],
-      failure: [],
-    });
+    const range = { start: utf8(PREFIX), end: utf8(folderOf(keptFrom)) };
+    const success = [{ kind: 'deleteRange', range, withPrevious: false }] as const;
+    // The token's holder may have come to make room in a full store.
+    const options = { quotaExemption: 'upkeep' } as const;
+    await Promise.all([
+      store.optimisticPut(keyOf(token, expirySeconds), EMPTY_BYTES, 0 as Revision, options),
+      store.txn({ compare: [], success, failure: [] }),
+    ]);
   };
-  const record = (token: string, expirySeconds: number): Promise<void> =>
-    write(token, expirySeconds).catch(async (error: unknown) => {
-      // The token's holder may have come to make room.
-      if (!hasCode(error, 'STORE_NO_SPACE') || (await needsRecord())) throw error;
-    });
   const admits = async (token: string, expirySeconds: number): Promise<boolean> => {
     const key = keyOf(token, expirySeconds);
     // The first read needs no quorum. After the second, the member knows of every removal.
     for (const serializable of [true, false]) {
       if ((await store.get(key, { serializable })).keyValue !== undefined) return true;
     }
-    if (await needsRecord()) return false;
-    await record(token, expirySeconds);
+    if ((await store.memberList()).hasWithdrawals === true) return false;
+    await record(token, expirySeconds).catch((error: unknown) => {
+      // A member of 0.9.0 exempts no new key.
+      if (!hasCode(error, 'STORE_NO_SPACE')) throw error;
+    });
     return true;
   };
-  return { record, admits };
+  return {
+    record: (token, expirySeconds) => translated(record(token, expirySeconds)),
+    admits: (token, expirySeconds) => translated(admits(token, expirySeconds)),
+  };
 }
 
 function keyOf(token: string, expirySeconds: number): Uint8Array {

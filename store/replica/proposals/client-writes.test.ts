@@ -68,7 +68,8 @@ t.test('a full store accepts exempt updates, even while a member is down (S59)',
   t.equal(await put(a, 'upkeep'), ACCEPTED);
   t.equal(await put(b, 'deletion'), ACCEPTED);
   t.match(await put(b), /NOSPACE/);
-  t.match(await put(b, 'deletion', 'new'), /NOSPACE/, 'a create is never exempt');
+  t.match(await put(b, 'deletion', 'new'), /NOSPACE/, 'no deletion creates a key');
+  t.equal(await put(b, 'upkeep', 'new'), ACCEPTED);
 });
 
 t.test('an entry has only the marks that it needs (S25, S59)', async (t) => {

@@ -60,14 +60,16 @@ export class ClientWrites {
 
   /**
    * Submits an optimistic put. Its exemption enters the log only under the alarm (S59). No deletion
-   * needs a new key, so a create has none.
+   * needs a new key, so only upkeep may create one.
    */
   submitPut(
     txn: Txn,
     attempt: WriteAttempt & OptimisticPutOptions,
     isCreate: boolean,
   ): Promise<CommandResult> {
-    if (attempt.quotaExemption !== undefined && !isCreate && this.#isFull()) {
+    const { quotaExemption } = attempt;
+    const isExempt = quotaExemption === 'upkeep' || (quotaExemption === 'deletion' && !isCreate);
+    if (isExempt && this.#isFull()) {
       return this.submit({ kind: 'txn', txn, isQuotaExempt: true }, attempt);
     }
     return this.submit({ kind: 'txn', txn }, attempt);
