@@ -182,7 +182,7 @@ t.test('no route shows the value of a Secret until asked', async (t) => {
   }
   const { lines } = await page.firstBatch({ resource: 'secrets' });
   t.notMatch(JSON.stringify(lines), leak);
-  t.match(lines[1], { masked: true, object: { metadata: { annotations: { team: 'blue' } } } });
+  t.match(lines[1], { masked: true, object: { metadata: { annotations: { team: '***' } } } });
   t.match(
     (await k.history(target)).items[1]?.diff,
     '-  password: "*** (before)"\n+  password: "*** (after)"\n   user: "***"',
