@@ -72,6 +72,11 @@ export function hasCertifiedPeers({ peer: { listenUrls, tls } }: ReplicaPorts): 
   return demandsCertificate && listenUrls.every((url) => /^\s*https:/i.test(url));
 }
 
+/** Whether no program reaches a client port without a certificate. */
+export function hasCertifiedClients({ listenUrls, tls }: ClientPorts): boolean {
+  return tls?.ca !== undefined && listenUrls.every((url) => /^\s*https:/i.test(url));
+}
+
 /** The peer side's TLS, unless it is only for dialling. */
 export function servedPeerTls({ listenUrls, tls }: PeerPorts): PortTls | undefined {
   return listenUrls.some((url) => /^\s*https:/i.test(url)) ? tls : undefined;

@@ -2,6 +2,7 @@
 import { hasCode } from '../../base/error';
 import { CommandError, describeFailure } from '../../base/failure';
 import {
+  isLoopback,
   WsNetwork,
   type ConnectionLimit,
   type TlsRules,
@@ -9,6 +10,7 @@ import {
   type WebHandler,
   type WsNetworkOptions,
 } from '../../base/node';
+import type { SameUserOptions } from '../../base/node/same-user/same-user-guard';
 import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
 import { certificatesIn } from '../../base/tls';
 import type { CertificateRule, LinkOrigin } from '../../store/wire';
@@ -20,10 +22,11 @@ import type { MemberNetwork, StartListener } from './member-network';
 import { PeerDialler } from './peer-dialler';
 import { checkPeerSource, ReloadedTls } from './port-tls';
 import { formatUrl, parseClientUrl, parseUrl, type PortUrl } from './port-url';
-import type { PortTls, ReplicaPorts } from './ports';
+import { hasCertifiedClients, type PortTls, type ReplicaPorts } from './ports';
 import { rejectionLog } from './rejection-log';
 
 const DIAL_FAILED = 'the TLS handshake with a peer failed';
+const PEER_TLS_REMEDY = 'give the peers https URLs and certificates';
 
 interface Port extends PortUrl {
   readonly side: 'peer' | 'client';
@@ -32,7 +35,10 @@ interface Port extends PortUrl {
   readonly isAdopted?: boolean;
 }
 
-type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side' | 'origins'>;
+type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side' | 'origins'> & {
+  /** Keeps other local users from a plaintext port (N14). */
+  readonly sameUser?: SameUserOptions | undefined;
+};
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly certificates: CertificateLoader;
@@ -83,9 +89,12 @@ export class SeparatePorts implements MemberNetwork {
       );
     }
     const { connections, web, peerWeb } = parts;
-    const peerPorts = peers.map((url) =>
-      portOf('peer', url, peerTls, { connections, ...(peerWeb && { web: peerWeb }) }),
-    );
+    const peerPorts = peers.map((url) => {
+      const served = { connections, ...(peerWeb && { web: peerWeb }) };
+      const isGuarded = isLoopback(url.address) && hasCertifiedClients(client);
+      const sameUser = isGuarded ? { remedy: PEER_TLS_REMEDY, logger: parts.logger } : undefined;
+      return portOf('peer', url, peerTls, { ...served, sameUser });
+    });
     if (peers.length === 0 || clients.length === 0) {
       throw new CommandError('A member needs at least one peer URL and one client URL.');
     }
@@ -241,11 +250,13 @@ function portOf(
 function networkOf(
   tls: ReloadedTls | undefined,
   use: 'identity' | 'dialIdentity',
-  served?: Served,
+  { sameUser, ...served }: Served = {},
 ): WsNetwork {
   const network = new WsNetwork({
     ...served,
-    security: tls ? { kind: 'tls', identity: tls[use], rules: tls.rules } : { kind: 'plaintext' },
+    security: tls
+      ? { kind: 'tls', identity: tls[use], rules: tls.rules }
+      : { kind: 'plaintext', sameUser },
   });
   tls?.onReload(() => network.replaceIdentity(tls[use]));
   return network;
