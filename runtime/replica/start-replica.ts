@@ -246,6 +246,7 @@ function proofsOf(options: StartReplicaOptions, { tls }: Membership): Partial<Re
   return {
     isMutuallyAuthenticated: tls !== undefined,
     hasCertifiedPeers: options.ports !== undefined && hasCertifiedPeers(options.ports),
+    isSelfHealing: options.selfHeal === true,
     joinLogin: joinLoginOf(options.joinUser),
   };
 }

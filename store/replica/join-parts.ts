@@ -117,7 +117,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
   const namesMembers = config.isMutuallyAuthenticated === true;
   const withdrawals =
-    namesMembers || config.hasCertifiedPeers === true
+    namesMembers || config.hasCertifiedPeers === true || config.isSelfHealing === true
       ? new Withdrawals({
           clock,
           logger,

@@ -44,6 +44,8 @@ export interface Login {
   readonly user: string;
   readonly password: string;
   readonly isMember: boolean;
+  /** The caller is an empty member that replaces itself, and no administrator (S89). */
+  readonly isHealing?: boolean;
 }
 
 /** The key to take a turn on, and those that the client expects to write. */

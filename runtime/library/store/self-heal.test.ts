@@ -4,6 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { createAuthority, issueCertificate } from '../../../base/node';
+import { nullLogger } from '../../../base/ports/logger';
 import { openStore } from '../../store-entry';
 import { freeMembers, memberOptions } from './test-support';
 
@@ -54,6 +55,41 @@ t.test('over TLS, members found a cluster, and heal in turn with the same option
   } finally {
     await Promise.all(stores.map((store) => store.close()));
   }
+});
+
+t.test('without TLS, a removed member stays out until it is told to join (S89)', async (t) => {
+  const root = t.testdir();
+  const members = await freeMembers('a', 'b', 'c');
+  const open = (id: string, options: Partial<Parameters<typeof openStore>[0]> = {}) =>
+    openStore({ ...memberOptions(root, id, members), selfHeal: true, ...options });
+  const stores = await Promise.all(['a', 'b', 'c'].map((id) => open(id)));
+  t.teardown(() => Promise.all(stores.map((store) => store.close())));
+  const list = () => stores[0]!.memberList();
+  const loseDisk = async (): Promise<void> => {
+    await stores[2]!.close();
+    rmSync(join(root, 'c'), { recursive: true });
+  };
+  await stores[2]!.put('key', 'kept');
+  await loseDisk();
+  stores[2] = await open('c');
+  t.notOk((await list()).hasWithdrawals, 'a healing leaves no record');
+
+  const { memberId } = await stores[2].memberList();
+  await loseDisk();
+  await stores[0]!.memberRemove(memberId);
+  const stop = new AbortController();
+  const warn = (_message: string, fields = {}): void => {
+    if (JSON.stringify(fields).includes('none can add itself')) stop.abort();
+  };
+  const logger = { ...nullLogger, warn };
+  const opening = open('c', { logger, signal: stop.signal }).then((store) => stores.push(store));
+  await t.rejects(opening, { name: 'AbortError' });
+  t.equal((await list()).members.length, 2);
+
+  const { a, b, c } = members;
+  const joining = { ...memberOptions(root, 'd', { a: a!, b: b!, d: c! }), bootstrap: undefined };
+  stores.push(await openStore({ ...joining, join: true }));
+  t.equal((await list()).members.length, 3);
 });
 
 t.test('it needs other members, and its wait can be cancelled', async (t) => {

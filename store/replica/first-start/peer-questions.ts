@@ -74,7 +74,7 @@ export class PeerQuestions {
     login: ReplicaConfig['joinLogin'],
     use: (leader: KvClient) => Promise<T>,
   ): Promise<T> {
-    const network = withLogin(this.#edges.network, login ?? {});
+    const network = withLogin(this.#edges.network, { ...login, isHealing: true });
     return this.#call({ ...this.#edges, network }, address, clusterId, use);
   }
 

@@ -47,7 +47,7 @@ export interface ReplicaMembershipOptions {
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
   /** Transfers leadership to the member that Raft chooses. */
   readonly transfer: () => Promise<TransferResult>;
-  /** Absent unless the members know each other by their certificates. */
+  /** Absent unless the members know each other by their certificates, or heal themselves. */
   readonly withdrawals?:
     Pick<Withdrawals, 'removing' | 'confirming' | 'cancel' | 'generation'> | undefined;
   /** Whether a Raft link to the member is open. */

@@ -1,9 +1,9 @@
 /**
- * What a program may change that has a peer certificate, but is no running member (S89).
+ * What a program may change that has the credential of a join, but is no running member (S89).
  *
- * etcd's way to replace a member reuses its certificate, and members may share one, so a removal
- * cannot withdraw it. Instead, once an administrator has removed a member, such a program can only
- * heal: remove a silent member, and add one at that address. A role holds the place between the two
+ * A removal cannot withdraw root's password, nor a certificate that a replacement reuses or that
+ * members share. Instead, once an administrator has removed a member, such a program can only heal:
+ * remove a silent member, and add one at that address. A role holds the place between the two
  * calls, also across a crash. It is void after another removal by an administrator.
  *
  *   keelson-vacant:GENERATION:ADDRESS

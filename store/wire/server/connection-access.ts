@@ -127,8 +127,14 @@ export class ConnectionAccess {
   }
 
   /** What adds and removes members for this caller, if not its store. */
-  outsiders(): Outsiders | undefined {
-    return this.#peer.outsiders();
+  outsiders(body: ClientBody): Pick<Outsiders, 'memberAdd' | 'memberRemove'> | undefined {
+    const outsiders = this.#peer.outsiders();
+    const { user } = this;
+    if (outsiders === undefined || user === undefined || this.#peer.admits(body)) return outsiders;
+    return {
+      memberAdd: (member) => user.confirmRoot().then(() => outsiders.memberAdd(member)),
+      memberRemove: (id) => user.confirmRoot().then(() => outsiders.memberRemove(id)),
+    };
   }
 
   /** Needs no quorum, unless this member has yet to learn of the users. */

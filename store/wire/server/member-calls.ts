@@ -18,7 +18,7 @@ export function callMembership(
   body: Exclude<MemberBody, { readonly kind: 'memberList' }>,
   { origin, access }: Pick<ServerContext, 'origin' | 'access'>,
 ): Promise<MemberList> {
-  const outsiders = access.outsiders();
+  const outsiders = access.outsiders(body);
   switch (body.kind) {
     case 'memberAdd':
       return (outsiders ?? membership).memberAdd(body);

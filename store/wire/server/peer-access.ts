@@ -10,7 +10,7 @@ import { MEMBER_LOGIN, type MemberKeys } from '../access/member-keys';
 import type { ClientBody, Login } from '../messages';
 import { isPeerCall, type LinkOrigin } from './link-origin';
 
-/** Serves the programs that have a peer certificate, but are no running members. */
+/** Serves the programs that may be healing: they are no running members, and no clients. */
 export interface Outsiders extends Pick<Membership, 'memberAdd' | 'memberRemove'> {
   /** Whether they may do nothing but heal a member, or rebuild its state. */
   readonly areRestricted: boolean;
@@ -19,7 +19,7 @@ export interface Outsiders extends Pick<Membership, 'memberAdd' | 'memberRemove'
 /** What a server knows of the other members. */
 export interface KnownMembers {
   readonly keys: MemberKeys;
-  /** Absent unless peers have a port of their own, which demands a certificate. */
+  /** Absent unless removals are recorded, but cannot withdraw a certificate. */
   readonly outsiders?: Outsiders | undefined;
   /** Whether there may be an `auth enable` that this member has yet to apply. */
   readonly isBehindAuthentication: () => boolean;
@@ -37,8 +37,9 @@ const DISCOVERY: readonly ClientBody['kind'][] = ['status', 'memberList', 'curre
 export function notAdded(): StoreError {
   return storeError(
     'STORE_MEMBER_REFUSED',
-    'Request rejected: a member has been removed from this cluster, so a peer certificate alone ' +
-      'no longer admits one. Add this member with etcdctl member add',
+    'Request rejected: a member has been removed from this cluster, so none can add itself. ' +
+      'Add this member with etcdctl member add. With openStore, open it once with "join: true" ' +
+      'and without "selfHeal"',
   );
 }
 
@@ -88,7 +89,7 @@ export class PeerAccess {
 
   /** Whether the caller has nothing but a peer certificate, and that is no longer enough. */
   isRestricted(): boolean {
-    if (this.#origin.mayBeClient) return false;
+    if (this.#origin.isCertifiedPeer !== true) return false;
     return this.#members?.outsiders?.areRestricted === true && !this.#hasSigned();
   }
 
@@ -103,8 +104,9 @@ export class PeerAccess {
 
   /** What serves the caller's changes, if it may be healing. A member's come with a login. */
   outsiders(): Outsiders | undefined {
-    if (this.#origin.mayBeClient || this.#login?.isMember === true) return undefined;
-    return this.#members?.outsiders;
+    if (this.#login?.isMember === true) return undefined;
+    const mayBeHealing = !this.#origin.mayBeClient || this.#login?.isHealing === true;
+    return mayBeHealing ? this.#members?.outsiders : undefined;
   }
 
   #isMember(): boolean {

@@ -150,6 +150,7 @@ export function planMember(options: DurableOptions): MemberPlan {
       isJoining: join || isHealed,
       isLogCreationAllowed: !mustExist,
       isMutuallyAuthenticated: options.tls !== undefined,
+      isSelfHealing: options.selfHeal === true,
       joinLogin: user === undefined ? undefined : { user, password },
       raft: RAFT_PROFILES[options.profile ?? 'default'],
       historyKeptMs: historyKeptMsOf(options),

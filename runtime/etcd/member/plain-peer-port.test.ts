@@ -1,0 +1,74 @@
+/** What a peer port without certificates still keeps out. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import t, { type Test } from 'tap';
+import { RealClock, realCredentials, systemRandom, WsNetwork } from '../../../base/node';
+import { nullLogger } from '../../../base/ports/logger';
+import { pollUntil } from '../../../base/test-support/wait';
+import { createKvClient, withLogin } from '../../../store/wire';
+import type { ClientPorts } from '../../replica/ports';
+import { newAuthority, planMembers, startMember } from '../../replica/test-support/real-members';
+import { enableAuthentication } from './root-password';
+
+const root = t.testdir();
+const OTHER_UID = 65534;
+const OPEN = { listenUrls: ['http://127.0.0.1:0'] };
+
+async function start(t: Test, name: string, client: ClientPorts) {
+  const { address } = (await planMembers(1))[0]!;
+  const ports = { peer: { listenUrls: [`http://${address}`] }, client };
+  const members = [{ name, address }];
+  const options = { name, dataDir: root, members, ports, selfHeal: true };
+  const { replica } = await startMember(t, options);
+  await pollUntil(async () => (await replica.kv.status()).role === 'leader', 'it leads');
+  return { replica, address };
+}
+
+t.test("a healing needs root's password, which does not undo a removal (S89)", async (t) => {
+  const { replica, address } = await start(t, 'a', OPEN);
+  await enableAuthentication(replica, 'pw', realCredentials(4), nullLogger);
+  const connect = (login: Parameters<typeof withLogin>[1]) => {
+    const network = withLogin(new WsNetwork({ security: { kind: 'plaintext' } }), login);
+    const { random } = systemRandom();
+    const client = createKvClient({
+      network,
+      clock: new RealClock(),
+      random,
+      endpoints: [address],
+    });
+    t.teardown(() => client.close());
+    return client;
+  };
+  const stranger = connect({ isHealing: true });
+  // A member of 0.9.0 does not say that it heals.
+  const healer = connect({ user: 'root', password: 'pw' });
+  const b = { name: 'b', address: (await planMembers(1))[0]!.address };
+  const [first, second, third] = ['aa', 'bb', 'cc'].map((id) => id.padStart(16, '0'));
+  await t.rejects(stranger.memberAdd({ ...b, memberId: first! }), { code: 'STORE_AUTH_REFUSED' });
+  await healer.memberAdd({ ...b, memberId: first! });
+  await t.rejects(stranger.memberRemove(first!), { code: 'STORE_AUTH_REFUSED' });
+  const isSilent = async () => (await healer.memberList()).members.some((it) => !it.isActive);
+  await pollUntil(isSilent, 'b is silent');
+  await healer.memberRemove(first!);
+  await healer.memberAdd({ ...b, memberId: second! });
+
+  await replica.membership.memberRemove(second!);
+  await pollUntil(async () => (await healer.memberList()).hasWithdrawals === true, 'it counts');
+  await t.rejects(healer.memberAdd({ ...b, memberId: third! }), /none can add itself/);
+  await t.resolves(healer.memberList(), 'root keeps its other calls');
+});
+
+const skip = process.geteuid?.() !== 0 && 'needs root';
+
+t.test('another user cannot get around client certificates (N14)', { skip }, async (t) => {
+  const tls = await (await newAuthority(root, 'clients'))('server');
+  const askAs = async (uid: number, { address }: { address: string }): Promise<string> => {
+    const script = `fetch('http://${address}/version').then((it) => it.text()).then(console.log)`;
+    const options = { uid, cwd: '/', env: {} };
+    return (await promisify(execFile)(process.execPath, ['-e', script], options)).stdout;
+  };
+  const certified = await start(t, 'certified', { listenUrls: ['https://127.0.0.1:0'], tls });
+  t.match(await askAs(OTHER_UID, certified), /admits only uid 0.*certificates/);
+  t.notMatch(await askAs(0, certified), /admits only/);
+  t.notMatch(await askAs(OTHER_UID, await start(t, 'open', OPEN)), /admits only/);
+});
