@@ -35,7 +35,6 @@ export const STORAGE_MARK_NAMES = [
   'index pages joined',
   'keys deleted by one record',
   'previous values left to the history',
-  'run of records scanned',
   'removal reached the stored index',
   'stored index loaded',
   'index rebuilt from the records',

@@ -140,15 +140,14 @@ const INDEX = {
 const READS = {
   /** The values that a range reads at once. That fits a page of 500 and one more pair. */
   rangeChunk: { records: 1_000, bytes: MIB },
+  /** A long range reads fewer at once, so that they do not outlive the young generation. */
+  streamedRecords: 200,
   lookups: {
     /** So few records are read on this thread, for a client and for an apply. */
     syncRecords: 16,
     applySyncRecords: 256,
     /** Lookups that have taken this long wait for the disk, so LevelDB's threads do the rest. */
     syncMs: 4,
-    /** This many records, each at most `runGap` after the last, are scanned instead. */
-    runRecords: 32,
-    runGap: 3,
   },
   /** One read of past events, small enough to let other work run in between. */
   eventSlice: { bytesMax: MIB, eventsMax: 1_000 },

@@ -42,7 +42,7 @@ const LEASE_BYTES = 64;
 export interface StagedEvent {
   readonly sub: number;
   readonly replaced: Version | undefined;
-  /** Its previous pair is read only if a watch wants it. */
+  /** The previous pair is read only if a watch wants it. */
   readonly event: Omit<WatchEvent, 'previous'> & { previous: KeyValue | undefined };
 }
 
@@ -59,7 +59,7 @@ export interface StagedRevision {
 /** Encoders that live as long as the store, so that their buffers are reused. */
 export interface Encoders {
   readonly writer: RecordWriter;
-  /** Its slabs stay while watches hold their events, so they hold nothing else (R94). */
+  /** Only for changes, since a slab stays while a watch holds one of its events (R94). */
   readonly changes: RecordWriter;
 }
 

@@ -24,7 +24,7 @@ const KEY_TAG = 0x10;
 const OVERHEAD_BYTES_MAX = 1 + 4 * 8 + 9 + 4;
 
 const lanes = emptyHash128();
-/** It grows to the largest pair so far. */
+/** The buffer grows to the largest pair so far. */
 let bytes = new Uint8Array(0);
 let view = viewOf(bytes);
 

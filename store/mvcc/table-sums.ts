@@ -32,7 +32,7 @@ export class TableSums implements RecordSink {
     // A record that is not there adds nothing.
   }
 
-  /** What differs from `applied`, if anything. Without `keysHash`, the state hash is not checked. */
+  /** What differs from `applied`, if anything. The state hash counts only with `keysHash`. */
   mismatch(applied: AppliedRecord, keysHash: Hash128 | undefined): string | undefined {
     if (this.crc !== applied.tablesCrc) return 'a lease, member or alarm is missing or outdated';
     if (keysHash === undefined) return undefined;

@@ -24,7 +24,7 @@ export interface UnlistedRevision {
   readonly revision: Revision;
   readonly puts: number;
   readonly deletes: number;
-  /** They have all changed keys, and are disjoint and in key order. */
+  /** Disjoint ranges in key order, which have all changed keys. */
   readonly ranges: readonly KeyRange[];
 }
 

@@ -40,7 +40,7 @@ export class IndexStore {
   #stored: IndexRecord | undefined;
   /** What a start would replay. */
   #replayedBytes: number;
-  /** It is not tried again below this, after the disk had no room. */
+  /** The next attempt waits for this many replayed bytes, after the disk had no room. */
   #postponedBytes = 0;
   #copy: IndexCopy | undefined;
   #work: Promise<void> | undefined;

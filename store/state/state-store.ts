@@ -15,7 +15,6 @@ import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';
 import type { Revision, Txn, TxnResult } from '../kv';
 import type { KeySelection } from '../lease';
-import { STORE_LIMITS } from '../limits';
 import { makeEncoders, META_KEYS } from '../mvcc';
 import type { AppliedRecord, Configuration, KeyIndex, LeaseRecord, MemberTable } from '../mvcc';
 import type { StoreTuning } from '../tuning';
@@ -213,11 +212,6 @@ export class StateStore {
   /** Whether the write has an outcome, so that no further attempt can take effect (S54). */
   isDecided(writeId: WriteId): boolean {
     return typeof this.#source.sessions.lookUp(writeId) === 'object';
-  }
-
-  /** Whether a value may exceed the default limit of a request. */
-  get hasLargeValues(): boolean {
-    return this.index.largestBytes > STORE_LIMITS.requestBytesMax;
   }
 
   /**

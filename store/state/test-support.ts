@@ -40,7 +40,7 @@ export const TINY: Partial<StoreTuning> = {
   index: { pageKeys: 4, pageKeyBytes: 64, chunkEntries: 4, deletedPerTurn: 6, prunedPages: 2 },
   storedIndex: { ...DEFAULT_TUNING.storedIndex, partBytes: 1_000 },
   rangeChunk: { records: 6, bytes: 200 },
-  lookups: { syncRecords: 2, applySyncRecords: 3, syncMs: 4, runRecords: 3, runGap: 3 },
+  lookups: { syncRecords: 2, applySyncRecords: 3, syncMs: 4 },
   changeChunk: { first: 2, records: 7 },
 };
 

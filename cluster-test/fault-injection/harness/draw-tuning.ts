@@ -82,8 +82,6 @@ const LOW: Ranges<StoreTuning> = {
     syncRecords: [0, 16],
     applySyncRecords: [0, 16],
     syncMs: [0, 2],
-    runRecords: [2, 16],
-    runGap: [1, 8],
   },
   eventSlice: { bytesMax: BYTES, eventsMax: SOME },
   eventScanBytes: BYTES,

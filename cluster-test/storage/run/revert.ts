@@ -12,7 +12,7 @@ import type { World } from './world';
 /** Values by their keys, which have one character for each byte. */
 type Records = ReadonlyMap<string, Uint8Array>;
 
-/** They meet the damage before a scrub does, or a compaction removes it. */
+/** The reads meet the damage before a scrub does, or a compaction removes it. */
 const READS: readonly Read[] = [
   { kind: 'pages', range: ALL, revision: 0, limit: 50 },
   { kind: 'hash', revision: 0 },

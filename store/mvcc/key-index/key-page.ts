@@ -51,7 +51,7 @@ export class KeyPage {
   /** No deleted key here has a lower `HISTORY`. */
   oldestDeleted = Infinity;
   numbers = new Float64Array(0);
-  /** The same bytes as `numbers`. */
+  /** A second view on the bytes of `numbers`. */
   words = new Int32Array(0);
   #prefix = EMPTY_BYTES;
   #suffixes = EMPTY_BYTES;

@@ -108,7 +108,7 @@ export class LeaseExpirer {
     this.schedule();
   }
 
-  /** It reads the index as it is, since a stalled apply must not delay an expiry. */
+  /** Reads the index as it is, since a stalled apply must not delay an expiry. */
   #countFitting(due: readonly string[]): number {
     const { index } = this.#options.state.current;
     let total = 0;

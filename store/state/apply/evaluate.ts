@@ -81,7 +81,7 @@ export function* evaluateCommand(
   }
 }
 
-/** Of a lease that the command names, one key that the user may not write is enough (S51). */
+/** One key that the user may not write is enough to reject a lease that the command names (S51). */
 function authorize({ auth, index }: StagedState, command: Command): StoreError | undefined {
   return refusedByRights(auth, command, (leaseId) => {
     const rights = command.caller && rightsOf(auth, command.caller);

@@ -31,7 +31,7 @@ export async function hashHistory(history: HashedHistory): Promise<number> {
     for (const { change } of chunk) {
       if (change.kind !== 'put') continue;
       const end = source.index.find(change.keyValue.key, change.main)?.endMain ?? Infinity;
-      // One that ended at the compact revision is kept as a previous value, but etcd's file lacks it.
+      // etcd's file lacks a version that ended at the compact revision.
       if (end <= Math.min(compactRevision, view.revision)) continue;
       sum = (sum + hashVersion(change.keyValue, end > revision ? 0 : end)) >>> 0;
     }

@@ -62,11 +62,13 @@ export async function walkRange(source: WalkSource, walk: Walk, take: Take): Pro
 function* chunksOf({ index, tuning }: WalkSource, walk: Walk): Generator<Version[], undefined> {
   const { revision, reverse = false, keysOnly = false, expectedPairs, expectedBytes } = walk;
   const { records, bytes } = tuning.rangeChunk;
+  const isStreamed = !keysOnly && (expectedPairs ?? Infinity) > records;
+  const limitMax = isStreamed ? Math.min(tuning.streamedRecords, records) : records;
   const bytesMax = keysOnly ? records * bytes : bytes;
   let { range } = walk;
   let limit = expectedPairs ?? (expectedBytes === undefined ? tuning.lookups.syncRecords : records);
   for (; ; limit *= GROWTH) {
-    limit = Math.min(limit, records);
+    limit = Math.min(limit, limitMax);
     const versions = index.versions(range, revision, { limit, bytesMax, reverse });
     const last = versions.at(-1);
     if (last === undefined) return;

@@ -3,11 +3,8 @@
  * one, or missing or damaged, which is corruption (S7).
  */
 import { runSteps, waitFor, type Steps } from '../../../base/async/steps';
-import { equalBytes } from '../../../base/encoding/bytes';
-import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
-import { chunksOf, type KvEngine } from '../../engine';
-import { isCorruption } from '../../errors';
+import type { KvEngine } from '../../engine';
 import type { KeyValue } from '../../kv';
 import { changeKey, corrupt, decodeChange, describeKey } from '../../mvcc';
 import type { ChangePosition, RecordName } from '../../mvcc';
@@ -78,58 +75,12 @@ export class RecordReader {
     return runSteps(this.all(names));
   }
 
-  /** In the order of revisions, neighbours share LevelDB's blocks, and a run of them one scan. */
+  /** In the order of revisions, neighbours share LevelDB's blocks. */
   async #fetch(wanted: Wanted[], pairs: KeyValue[]): Promise<void> {
-    const { runRecords, runGap } = this.#options.tuning.lookups;
     wanted.sort((a, b) => a.name.main - b.name.main || a.name.sub - b.name.sub);
-    const scattered: Wanted[] = [];
-    const scans: Promise<void>[] = [];
-    for (let start = 0, end = 1; start < wanted.length; start = end++) {
-      while (gapBetween(wanted[end - 1], wanted[end]) <= runGap) end += 1;
-      if (end - start >= runRecords) scans.push(this.#scan(wanted.slice(start, end), pairs));
-      else for (let at = start; at < end; at++) scattered.push(wanted[at] as Wanted);
-    }
-    // No read may outlast this call, which would let the caller close the engine under it.
-    for (const outcome of await Promise.allSettled([...scans, this.#lookUp(scattered, pairs)])) {
-      if (outcome.status === 'rejected') throw outcome.reason;
-    }
-  }
-
-  async #lookUp(wanted: readonly Wanted[], pairs: KeyValue[]): Promise<void> {
-    if (wanted.length === 0) return;
     const keys = wanted.map(({ name }) => changeKey(name.main, name.sub));
     const values = await this.#options.engine.getMany(keys);
     wanted.forEach(({ at }, i) => (pairs[at] = this.#pairOf(keys[i] as Uint8Array, values[i])));
-  }
-
-  /** Gives up once it has passed too much that is not wanted, and looks the rest up. */
-  async #scan(run: readonly Wanted[], pairs: KeyValue[]): Promise<void> {
-    mark('run of records scanned');
-    const { engine, tuning } = this.#options;
-    const first = run[0] as Wanted;
-    const last = run.at(-1) as Wanted;
-    const start = changeKey(first.name.main, first.name.sub);
-    const iterator = engine.iterate({ start, end: changeKey(last.name.main, last.name.sub + 1) });
-    let bytesLeft = tuning.lookups.runGap * run.reduce((sum, { name }) => sum + name.bytes, 0);
-    let done = 0;
-    let wantedKey = start;
-    try {
-      for await (const chunk of chunksOf(iterator, run.length)) {
-        for (const { key, value } of chunk) {
-          bytesLeft -= value.length;
-          // A damaged key may not be a revision at all.
-          if (done === run.length || !equalBytes(key, wantedKey)) continue;
-          pairs[(run[done] as Wanted).at] = this.#pairOf(key, value);
-          const next = run[++done]?.name;
-          if (next !== undefined) wantedKey = changeKey(next.main, next.sub);
-        }
-        if (done === run.length || bytesLeft < 0) break;
-      }
-    } catch (error) {
-      // The engine rejects a scan that may lead into damage. The lookups fail only within it.
-      if (!isCorruption(error)) throw error;
-    }
-    await this.#lookUp(run.slice(done), pairs);
   }
 
   #pairOf(key: Uint8Array, value: Uint8Array | undefined): KeyValue {
@@ -138,11 +89,4 @@ export class RecordReader {
     if (change?.kind === 'put') return change.keyValue;
     throw corrupt(location, `record ${describeKey(key)} is missing`);
   }
-}
-
-/** At least how many records the second is after the first. */
-function gapBetween(a: Wanted | undefined, b: Wanted | undefined): number {
-  if (a === undefined || b === undefined) return Infinity;
-  const { main, sub } = b.name;
-  return main === a.name.main ? sub - a.name.sub : main - a.name.main + sub;
 }

@@ -4,9 +4,16 @@ import type { AuthTable } from '../../auth';
 import { chunksOf, type KvEngine } from '../../engine';
 import { changeBounds, decodeChange, decodeGrants, decodeRetained } from '../../mvcc';
 import { decodeUntimed, FIRST_REVISION, META_KEYS } from '../../mvcc';
+import type { AppliedRecord, HistoryStart, KeyIndex } from '../../mvcc';
 import type { GrantsRecord, RetainedRecord, UntimedRecord } from '../../mvcc';
 import { notAfter, withPeriod, type Period } from '../../timeline';
-import type { OpenedState } from '../open';
+
+/** What a start has loaded of the state. */
+interface OpenedState extends HistoryStart {
+  readonly applied: AppliedRecord;
+  readonly index: KeyIndex;
+  readonly auth: AuthTable;
+}
 
 /** The time as a timeline stores it. */
 export function wholeMs(clock: Clock | undefined): number {

@@ -175,14 +175,10 @@ for (const [what, changes] of Object.entries<readonly AuthChange[]>({
   });
 }
 
-t.test('a restored state has layout 4 only with a value above the default limit', async (t) => {
-  for (const [bytes, layout] of [
-    [1_500_000, 3],
-    [1_600_000, 4],
-  ] as const) {
-    const source = await Bench.open();
-    await source.apply(put('a', 'v'.repeat(bytes)));
-    const { bench } = await restoreOf(source, BASE, 4 * 1024 * 1024);
-    t.equal(bench.store.schema(), layout);
-  }
+t.test('a restored state knows how large its values may be', async (t) => {
+  const source = await Bench.open();
+  await source.apply(put('a', 'v'.repeat(1_600_000)));
+  const { bench } = await restoreOf(source, BASE, 4 * 1024 * 1024);
+  t.equal(bench.store.index.largestBytes, source.store.index.largestBytes);
+  t.ok(bench.store.index.largestBytes > 1_600_000);
 });
