@@ -24,8 +24,8 @@ const ENGINE = {
   /** The room for a merge. With less spare space, a disk counts as tight (S78). */
   spareBytes: 128 * MIB,
   level: {
-    /** Larger blocks save system calls. LevelDB's least is 1 KiB. */
-    blockBytes: 16 * KIB,
+    /** Larger blocks save system calls, but each lookup decompresses one. The least is 1 KiB. */
+    blockBytes: 8 * KIB,
     /** Memory for blocks that were read. */
     cacheBytes: 8 * MIB,
     /** An iterator's chunk. LevelDB's default of 16 KiB doubles the cost of a scan. */
