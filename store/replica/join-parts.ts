@@ -1,18 +1,14 @@
 /** The parts of a replica, joined around its opened log and state. */
 import { deferred } from '../../base/async/deferred';
-import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import type { Network } from '../../base/ports/network';
-import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId, type Wal } from '../../raft';
+import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
 import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
-import type { LogMarks } from '../founding';
-import type { Revision } from '../kv';
 import { isMeantToVote } from '../member-id';
 import { memoryBudget } from '../memory-budget';
 import { SCHEMA_VERSION } from '../mvcc';
-import { KvServer, type MemberKeys } from '../wire';
+import { KvServer } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
 import { Completeness } from './completeness';
@@ -20,10 +16,8 @@ import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
 import { RaftProposer } from './proposals/raft-proposer';
 import { announcedAddress } from './membership/announced-address';
-import type { AuthEvidence } from './membership/auth-evidence';
 import { AuthHearing } from './membership/auth-hearing';
 import { AuthSpread } from './membership/auth-spread';
-import type { ClientUrls } from './membership/client-urls';
 import { currentSeeds } from './membership/current-seeds';
 import { FoundingCheck } from './membership/founding-check';
 import { keysIn, sendKeys } from './membership/key-relay';
@@ -31,13 +25,14 @@ import { knownMembers } from './membership/known-members';
 import { MemberAdmission } from './membership/peer-admission';
 import { writePeerRuns } from './membership/peer-runs-file';
 import { ReplicaMembership } from './membership/replica-membership';
+import type { Opened, Parts } from './parts';
 import type { ReplicaOptions } from './replica-options';
-import { isSoleVoter, type ReplicaState } from './replica-state';
-import { figuresOf, type ReplicaFigures } from './replica-figures';
+import { isSoleVoter } from './replica-state';
+import { figuresOf } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
 import { RaisingProposer } from './recovery/provisional-revision';
 import { forgetStarts } from './recovery/unproven-starts';
-import { addMemberJobs, type MemberJobs } from './maintenance/member-jobs';
+import { addMemberJobs } from './maintenance/member-jobs';
 import { logEraser, otherCopiesFinder } from './maintenance/other-copies';
 import { guardedNetwork } from './withdrawal/guarded-network';
 import { HealingOutsiders } from './withdrawal/outsiders';
@@ -50,56 +45,6 @@ export const QUOTA_BYTES = 2 * 1024 ** 3;
 
 /** Peers reject a hello that names another. Entries are the same in all layouts (S60). */
 export const HELLO_SCHEMA = 1;
-
-/** What a running replica holds. */
-export interface Parts {
-  readonly clock: Clock;
-  readonly electionTimeoutMs: number;
-  readonly node: RaftNode;
-  readonly transport: PeerTransport;
-  readonly state: ReplicaState;
-  readonly applier: Applier;
-  readonly assembled: AssembledStore;
-  readonly server: KvServer;
-  readonly completeness: Completeness;
-  readonly spread: AuthSpread;
-  readonly hearing: AuthHearing;
-  readonly network: Network;
-  readonly withdrawals: Withdrawals | undefined;
-  readonly load: LoadMonitor;
-  readonly health: ProposerHealth;
-  readonly link: LeaderLink;
-  readonly memberPeers: MemberPeers;
-  readonly clientUrls: ClientUrls;
-  readonly keys: MemberKeys | undefined;
-  readonly evidence: AuthEvidence;
-  readonly foundings: FoundingCheck;
-  /** Call it once the transport is closed. */
-  readonly savePeerRuns: () => Promise<void>;
-  readonly figures: () => ReplicaFigures;
-  readonly jobs: MemberJobs;
-  readonly raising: RaisingProposer | undefined;
-  readonly failed: Promise<never>;
-  readonly fail: (error: unknown) => void;
-  /** Resolves when a peer reports that this member was removed from the cluster. */
-  readonly removed: Promise<void>;
-}
-
-/** The storage that was opened for a replica. */
-export interface Opened {
-  readonly state: ReplicaState;
-  readonly wal: Wal;
-  /** See `MemberStatus.rebuiltMs`. */
-  readonly rebuiltMs: number;
-  /** The members' logs as they were at this one's first start, if it recorded them. */
-  readonly agreedLogs: LogMarks;
-  readonly peerRuns: readonly PeerRun[];
-  /** The revision of a restored state that awaits its raise. */
-  readonly provisional: Revision | undefined;
-  readonly clientUrls: ClientUrls;
-  readonly keys: MemberKeys | undefined;
-  readonly evidence: AuthEvidence;
-}
 
 /** Creates and connects the Raft node, transport, store, server and maintenance. */
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {

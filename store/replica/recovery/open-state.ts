@@ -5,7 +5,7 @@ import { OverlayEngineSet, type KvEngine } from '../../engine';
 import { openCurrentLayout } from '../../legacy';
 import { corrupt, META_KEYS } from '../../mvcc';
 import { tuningWith } from '../../tuning';
-import type { Parts } from '../join-parts';
+import type { Parts } from '../parts';
 import type { ReplicaOptions } from '../replica-options';
 import { ReplicaState } from '../replica-state';
 import { hasPeers, isRebuildable, logOf, rebuildState } from './state-rebuild';
