@@ -343,7 +343,7 @@ t.test('an erasure leaves no name of a deleted key in the engine', async (t) => 
   const hasName = async (engine: MemoryEngine): Promise<boolean> =>
     (await readAll(engine, ALL)).some(({ value }) => Buffer.from(value).includes('secret'));
   for (const isStoring of [false, true]) {
-    const bench = await filled({ tuning: tuningOf({ replayedBytesMin: 0, replayedFactor: 0 }) });
+    const bench = await filled({ tuning: tuningOf({ replayedBytesMin: 1e9 }) });
     const { store, engine } = bench;
     const { indexStore, retainer } = store;
     await bench.apply(...times(10, (i) => put(`k${i}-secret`, '')));
@@ -358,9 +358,10 @@ t.test('an erasure leaves no name of a deleted key in the engine', async (t) => 
     t.notOk(await hasName(engine));
     retainer.passes.wanted = undefined;
     retainer.passes.reclaimed();
-    t.ok(indexStore.isDue);
+    t.ok(indexStore.isDue, 'however small the state is, for a salvage after a crash');
     await indexStore.store();
     t.ok(storedIn(engine));
+    t.notOk(indexStore.isDue);
     t.notOk(await hasName(engine));
   }
 });

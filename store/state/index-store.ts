@@ -42,6 +42,8 @@ export class IndexStore {
   #replayedBytes: number;
   /** The next attempt waits for this many replayed bytes, after the disk had no room. */
   #postponedBytes = 0;
+  /** Whether it is due although a start is quick: a salvage needs it to name lost keys. */
+  #isWanted = false;
   #copy: IndexCopy | undefined;
   #work: Promise<void> | undefined;
 
@@ -57,9 +59,10 @@ export class IndexStore {
     const { tuning, isOn, isErasing, isClosed } = this.#options;
     const { replayedBytesMin, replayedFactor } = tuning.storedIndex;
     const bytes = this.#replayedBytes;
-    if (!isOn || bytes < Math.max(replayedBytesMin, this.#postponedBytes)) return false;
+    if (!isOn || bytes < this.#postponedBytes) return false;
     if (this.isStoring || isErasing() || isClosed()) return false;
-    return bytes >= replayedFactor * this.#index.memoryBytes;
+    if (this.#isWanted) return true;
+    return bytes >= replayedBytesMin && bytes >= replayedFactor * this.#index.memoryBytes;
   }
 
   get isStoring(): boolean {
@@ -78,6 +81,18 @@ export class IndexStore {
   /** Counts the records of a batch. */
   applied(records: number, bytes: number): void {
     this.#replayedBytes += bytes + records * this.#options.tuning.storedIndex.changeBytes;
+  }
+
+  /** Called while nothing is applied. It is then due if the changes since outweigh it. */
+  noteIdle(): void {
+    const bytes = this.#replayedBytes;
+    if (bytes > 0 && bytes >= this.#index.memoryBytes) this.#isWanted = true;
+  }
+
+  /** Removes the stored index until the erasure that has just begun is over. */
+  async dropForErasure(): Promise<void> {
+    await this.drop();
+    this.#isWanted = true;
   }
 
   /** Stores the index as it is now, if the disk has room. A running call serves others too. */
@@ -178,6 +193,7 @@ export class IndexStore {
     this.#stored = record;
     this.#replayedBytes -= replayedBytes;
     this.#postponedBytes = 0;
+    this.#isWanted = false;
   }
 
   /** The log and then a table hold each part. */

@@ -127,7 +127,7 @@ export class StateStore {
     const compactor = (this.compactor = new Compactor(common, opened.compactDone));
     const flusher = (this.flusher = new Flusher({ ...common, onFlushDamage }, opened.flushed));
     this.reclaimer = new Reclaimer({ ...common, flusher });
-    const dropIndex = (): Promise<void> => this.indexStore.drop();
+    const dropIndex = (): Promise<void> => this.indexStore.dropForErasure();
     const retention = { ...common, flusher, dropIndex, isOn: this.#options.retainsHistory };
     const retainer = (this.retainer = new Retainer(retention, opened.retained));
     if (compactor.compactDone < removableBelow()) mark('compaction resumed after crash');

@@ -41,6 +41,28 @@ t.test('the index is stored when that is due (S76)', async (t) => {
   t.ok(bench.store.indexStore.storedBytes > 0);
 });
 
+t.test('an idle state stores its index, unless the changes are few for its size', async (t) => {
+  const { simulator, scheduler, bench, state } = await setUp(t);
+  const { indexStore } = bench.store;
+  scheduler.add({ ...stateJobs(state), idleFlush: idleFlushJob(state) });
+  const write = async (count: number): Promise<void> => {
+    for (let i = 0; i < count; i++) {
+      await bench.apply(put(`k${i}`, 'v'.repeat(500)));
+      await simulator.runFor(200);
+    }
+  };
+  await write(500);
+  t.equal(indexStore.storedBytes, 0, 'not at five updates a second');
+  await simulator.runFor(3_000);
+  t.equal(indexStore.neededRevision, 502);
+  await write(5);
+  await simulator.runFor(10_000);
+  t.equal(indexStore.neededRevision, 502, 'not for a few changes');
+  await write(500);
+  await simulator.runFor(3_000);
+  t.equal(indexStore.neededRevision, 1_007);
+});
+
 t.test('a closed state has no work left, even in the middle of a compaction', async (t) => {
   const { bench, state } = await setUp(t);
   await bench.apply(put('a', '1'), put('a', '2'), put('a', '3'));

@@ -47,6 +47,7 @@ export function backlogJob(state: ServedState, commitIndex: () => number): Job {
 /**
  * Flushes if nothing was applied since its last step. A start checks everything written since the
  * last flush (S7), and with 16 MiB of that, three members on two CPUs take a second longer.
+ * It also lets the index be stored early.
  */
 export function idleFlushJob(state: ServedState): Job {
   let before = 0;
@@ -55,7 +56,9 @@ export function idleFlushJob(state: ServedState): Job {
       const { current } = state;
       const isIdle = current.applied().index === before;
       before = current.applied().index;
-      if (!isIdle || current.flusher.unflushedBytes < current.tuning.idleFlushBytesMin) return;
+      if (!isIdle) return;
+      current.indexStore.noteIdle();
+      if (current.flusher.unflushedBytes < current.tuning.idleFlushBytesMin) return;
       mark('idle state flushed');
       await current.flush();
     },
