@@ -1,12 +1,8 @@
 /** Checks at startup that the log and the state machine are consistent (R44, R60). */
 import { simpleConfState, type ConfState } from '../core';
 import { raftError } from '../errors';
+import { MISMATCHED_STATE_REMEDY } from '../wal/remedy';
 import type { RaftNodeOptions } from './options';
-
-const REMEDY =
-  'Back up the data directory and leave this member stopped: the cluster stays available while ' +
-  'it has quorum. To replace it, run "keelson member remove", then "keelson member add" with a ' +
-  'new name';
 
 /**
  * Throws `RAFT_LOG_DAMAGED` if the log does not continue what is applied: the store may lag behind
@@ -24,7 +20,7 @@ export function checkStart({
   const refuse = (condition: string): never => {
     throw raftError(
       'RAFT_LOG_DAMAGED',
-      `The WAL and the store are inconsistent: ${condition}. ${REMEDY}`,
+      `The WAL and the store are inconsistent: ${condition}. ${MISMATCHED_STATE_REMEDY}`,
     );
   };
   if (index > log.lastIndex()) {

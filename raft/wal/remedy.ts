@@ -15,6 +15,11 @@ export const MISSING_LOG_REMEDY =
   `${MOUNT_OR_REPLACE} run keelson snapshot restore with a backup, or with this directory, ` +
   'whose state may lack the last writes';
 
+/** For a state that the log does not continue, which no repair of the log changes. */
+export const MISMATCHED_STATE_REMEDY =
+  `${MOUNT_OR_REPLACE} run keelson snapshot restore with a backup. Without one, ` +
+  'keelson snapshot salvage saves what is left';
+
 /** For a single member, whose missing entries no peer has. */
 export function acceptLossRemedy(location: string): string {
   return (
