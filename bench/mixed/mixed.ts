@@ -21,7 +21,7 @@ import { runLoad } from '../harness/workload';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
 import { USER } from '../kubernetes/measure';
 import { apiSubject } from './api-subject';
-import { rangeReads, startStoreSubject, unindexedReads, wholeReads } from './store-subjects';
+import { rangeReads, startStoreSubject, wholeReads } from './store-subjects';
 import type { PrepareReads } from './store-subjects';
 import type { MixedSubject } from './subject';
 
@@ -44,7 +44,6 @@ interface Times {
 /** The groups of reads. Each has new servers. */
 export const MIXED_PARTS = {
   ranges: storePart(rangeReads),
-  unindexed: storePart(unindexedReads),
   whole: storePart(wholeReads),
   api: { peer: 'kube-apiserver', start: startApi, burst: { inFlight: 20, requests: 1_000 } },
 } as const satisfies Record<string, Part>;

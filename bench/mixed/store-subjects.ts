@@ -23,8 +23,6 @@ const WRITTEN_KEYS = 1_000;
 const PAGE = { pageSize: 500 } as const;
 const OLD = { isOld: true } as const;
 const LEASE = { txns: 10, keysPerTxn: 100, ttlSeconds: 3_600 } as const;
-/** 40 MB of keys, each of which is written twice. */
-const FILLER = { txns: 400, keysPerTxn: 100, keyBytes: 1_000 } as const;
 
 /** Starts and fills a store. */
 export async function startStoreSubject(
@@ -74,21 +72,6 @@ export const rangeReads: PrepareReads = async (urls) => {
       for (const each of [reader, lease, watch]) await each.close();
     },
   };
-};
-
-/** Reads at revisions that keelson's change index has dropped, since later changes fill it. */
-export const unindexedReads: PrepareReads = async (urls) => {
-  const written = await writeHistories(urls);
-  const client = new EtcdClient(urls, 1);
-  const { txns, keysPerTxn, keyBytes } = FILLER;
-  for (let txn = 0; txn < 2 * txns; txn++) {
-    const group = `filler-${txn >> 1}-`.padEnd(keyBytes, 'x');
-    const keys = Array.from({ length: keysPerTxn }, (_, i) => groupKey(group, i));
-    await client.putAll(keys.map((key) => [key, SMALL_VALUE]));
-  }
-  client.close();
-  const reader = new HistoryReader(urls);
-  return { reads: oldReads(reader, written), close: () => reader.close() };
 };
 
 /** Reads of all versions in a store. */

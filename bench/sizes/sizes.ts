@@ -12,21 +12,30 @@ import type { Build } from '../harness/builds';
 import { formatValue, printMachine, type Runtime } from '../harness/comparison';
 import { runLoad } from '../harness/workload';
 import { VALUE_BYTES } from '../maintenance/data';
+import { deleteAll, overwrite, rateOf } from './bulk';
 import { GrowingCluster, STEP_MS_MAX } from './growing';
 import { ALL_KEYS, fill, keyOf, keysOf, valueOf } from './model';
 
-const SMALL_KEYS = 10_000_000;
+/** A size such as `2M` is that many million keys of 100 B. */
+const MILLIONS = /^(\d+)M$/;
 const STARTS = 3;
 const PAIRS_PER_WRITE = 10;
 const WRITTEN_BYTES_MAX = 1e9;
 
 /** What is measured of each store. */
-export const SIZES_PARTS = { start, backup, member: newMember, writes } as const;
+export const SIZES_PARTS = {
+  start,
+  backup,
+  member: newMember,
+  writes,
+  overwrite,
+  delete: deleteAll,
+} as const;
 
 /** The stores of a run. */
 export interface SizesOptions {
   readonly parts: readonly (keyof typeof SIZES_PARTS)[];
-  /** Each is a number of GB, or `keys` for ten million small ones. */
+  /** Each is a number of GB, or of small keys as in `2M`. */
   readonly sizes: readonly string[];
   /** Matches the names of the sides. */
   readonly sides: RegExp;
@@ -41,9 +50,9 @@ export async function benchSizes(
 ): Promise<number> {
   const subjects = subjectsBeside(runtimes, options.beside);
   if (subjects === undefined) return 2;
-  const invalid = options.sizes.find((size) => size !== 'keys' && !(Number(size) >= 0));
+  const invalid = options.sizes.find((size) => !MILLIONS.test(size) && !(Number(size) >= 0));
   if (invalid !== undefined) {
-    console.error(`Invalid --sizes ${invalid}: a number of GB, or keys, is needed`);
+    console.error(`Invalid --sizes ${invalid}: a number of GB is needed, or of keys as in 2M`);
     return 2;
   }
   const columns = new Map<string, Map<string, string>>();
@@ -52,7 +61,7 @@ export async function benchSizes(
       const column = columns.get(subject.name) ?? new Map<string, string>();
       columns.set(subject.name, column);
       for await (const [title, value] of measure(subject, size, options)) {
-        const row = `${size === 'keys' ? 'ten million keys' : `${size} GB`}: ${title}`;
+        const row = `${MILLIONS.test(size) ? `${size} keys` : `${size} GB`}: ${title}`;
         console.log(`${subject.name}, ${row}: ${value}`);
         column.set(row, value);
       }
@@ -75,9 +84,11 @@ async function* measure(
     join(resolve(directory ?? workspace.directory), name),
   );
   try {
-    const keys = size === 'keys' ? SMALL_KEYS : keysOf(Number(size) * 1e9);
-    await fill(cluster.first.client, keys, size === 'keys');
-    for (const part of parts) yield* SIZES_PARTS[part](cluster, keys);
+    const isSmall = MILLIONS.test(size);
+    const keys = isSmall ? parseInt(size, 10) * 1e6 : keysOf(Number(size) * 1e9);
+    const rate = await rateOf(keys, () => fill(cluster.first.client, keys, isSmall));
+    if (parts.includes('overwrite')) yield ['filling', rate];
+    for (const part of parts) yield* SIZES_PARTS[part](cluster, keys, isSmall);
   } finally {
     await cluster.close();
     await workspace.close();
@@ -87,9 +98,9 @@ async function* measure(
 /** The median time from a kill's restart to a write and a read. Then that to the first count. */
 async function* start({ first }: GrowingCluster, keys: number): AsyncGenerator<Figure> {
   const times: number[] = [];
-  const counts: number[] = [];
   for (let round = 0; round < STARTS; round++) {
     await first.stop('SIGKILL');
+    if (round === 0) first.peakAnonymousBytes = 0;
     const startMs = performance.now();
     first.restart();
     await first.ready(STEP_MS_MAX);
@@ -97,11 +108,9 @@ async function* start({ first }: GrowingCluster, keys: number): AsyncGenerator<F
     await first.client.get(keyOf(keys >> 1));
     times.push(performance.now() - startMs);
     await expectCount(first, keys);
-    counts.push(performance.now() - startMs);
   }
   yield ['start after a kill', formatSeconds(median(times))];
-  yield ['until all keys are counted', formatSeconds(median(counts))];
-  yield ['peak anonymous memory', `${formatValue(first.peakAnonymousBytes / 1e6)} MB`];
+  yield ['peak anonymous memory of the starts', `${formatValue(first.peakAnonymousBytes / 1e6)} MB`];
 }
 
 async function* backup({ first }: GrowingCluster): AsyncGenerator<Figure> {

@@ -78,6 +78,7 @@ const LOW: Ranges<StoreTuning> = {
     partBytes: [64, 16 * KIB],
   },
   rangeChunk: { records: SOME, bytes: BYTES },
+  streamedRecords: SOME,
   lookups: {
     syncRecords: [0, 16],
     applySyncRecords: [0, 16],
