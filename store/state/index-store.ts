@@ -83,10 +83,9 @@ export class IndexStore {
     this.#replayedBytes += bytes + records * this.#options.tuning.storedIndex.changeBytes;
   }
 
-  /** Called while nothing is applied. It is then due if the changes since outweigh it. */
+  /** Called while nothing is applied. It is then due by the same rule as at a stop. */
   noteIdle(): void {
-    const bytes = this.#replayedBytes;
-    if (bytes > 0 && bytes >= this.#index.memoryBytes) this.#isWanted = true;
+    this.#isWanted ||= shortensStart(this.#index, this.#replayedBytes, this.#options.tuning);
   }
 
   /** Removes the stored index until the erasure that has just begun is over. */

@@ -18,7 +18,7 @@ async function setUp(t: Test, onFailure?: (error: unknown) => void) {
   const { clock } = simulator.process('a');
   const fail = onFailure ?? ((error: unknown): void => void t.fail(String(error)));
   const scheduler = new MaintenanceScheduler({ clock, random: simulator.random, fail });
-  const storedIndex = { ...DEFAULT_TUNING.storedIndex, replayedBytesMin: MIB };
+  const storedIndex = { ...DEFAULT_TUNING.storedIndex, replayedBytesMin: MIB, stopBytesMin: 1 };
   const bench = await Bench.open(undefined, {
     tuning: tuningWith({ storedIndex }),
     onApplied: () => scheduler.wake(),
