@@ -35,9 +35,10 @@ export class AlarmKeeper {
     if (this.#isProposing || hasAlarm(alarms(), alarm.kind, alarm.memberId) === isRaised) return;
     this.#isProposing = true;
     const { kind, memberId } = alarm;
+    // Not `cause`: a line with that field counts as a failure, whose repeats are held back.
     const why = isRaised &&
       kind === 'noSpace' && {
-        cause: cause ?? 'its data exceeds the quota',
+        reason: cause ?? 'its data exceeds the quota',
         hint: 'keelson du shows what fills the store',
       };
     submit({ kind: 'alarm', alarm, isRaised })

@@ -38,7 +38,7 @@ async function setUp(t: Test, size: number, config: Partial<ReplicaConfig>) {
   const own = () => leader.replica!.kv;
   const write = (...success: Operation[]) => run(own().txn({ compare: [], success, failure: [] }));
   const warnings: unknown[] = [];
-  leader.onWarn = (message, fields) => void warnings.push([message, fields?.['cause']]);
+  leader.onWarn = (message, fields) => void warnings.push([message, fields]);
   /** Writes `count` revisions, each of `keys` keys under `prefix`. */
   const fill = async (prefix: (n: number) => string, count: number, { keys = 1, bytes = 0 }) => {
     for (let n = 0; n < count; n++) {
@@ -152,7 +152,8 @@ t.test('an index that lacks memory raises the alarm, and names that cause', asyn
   await wait(10);
   const cause = /its index of 2000 keys needs \d+ bytes of a memory budget of 200000/;
   await t.rejects(write(put('a')), { ...FULL, message: cause });
-  t.match(warnings.at(-1), ['raised an alarm', cause]);
+  t.match(warnings.at(-1), ['raised an alarm', { reason: cause }]);
+  t.notMatch(JSON.stringify(warnings.at(-1)), /"(cause|error)":/, 'the log holds back no repeat');
   t.match(await run(cluster.client([leader.address]).kv.status()), { indexCause: cause });
   for (const { replica } of others) {
     await t.rejects(run(replica!.kv.optimisticPut(utf8('a'), utf8(''), 0 as Revision)), FULL);
