@@ -9,7 +9,8 @@ export function retainedHistory(
   options: { readonly state: ServedState; readonly undeleteKeptMs: number },
   read: <T>(use: (state: StateStore) => Promise<T>) => Promise<T>,
 ): RetainedHistory {
-  const keptMs = options.undeleteKeptMs;
+  // The option may be `Infinity` or a fraction, which no response can hold.
+  const keptMs = Math.min(Math.ceil(options.undeleteKeptMs), Number.MAX_SAFE_INTEGER);
   return {
     reach: () =>
       read(({ retainer }) => {

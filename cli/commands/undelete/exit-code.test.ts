@@ -1,5 +1,7 @@
 /** When `keelson undelete` says that a restore is incomplete. */
 import t from 'tap';
+import { keelson } from '../../../cluster-test/launch/process-cluster';
+import { openStore } from '../../../runtime/store-entry';
 import { storeError, type KvWatch } from '../../../store';
 import { authRefused } from '../../../store/auth';
 import {
@@ -273,4 +275,15 @@ t.test('what was created while a namespace terminated is not listed as missing',
   await s.remove(NAMESPACE);
   const { plan, missing, failure } = await s.run({ ...SHOP, ...EVER, yes: true });
   t.same([plan.newer?.keys, missing.count, failure], [[key], 0, undefined]);
+});
+
+t.test('the command hosts a closed directory of openStore', { timeout: 120_000 }, async (t) => {
+  const directory = t.testdir();
+  const store = await openStore({ directory, undeleteKeptMs: 3_600_000 });
+  await store.put('/lost', 'value');
+  await store.delete('/lost');
+  await store.compact((await store.put('/other', '')).revision);
+  await store.close();
+  const { stdout, stderr } = await keelson(['undelete', '/lost', '--yes', '--data-dir', directory]);
+  t.match(stdout, 'Restored: 1 key', stderr);
 });
