@@ -7,6 +7,8 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { withStoppedMember } from '../../runtime/admin/offline-member';
+import type * as BackupFiles from '../../runtime/cluster/backups/backup-files';
+import { writeSnapshot } from '../../runtime/cluster/backups/test-support';
 import { openCurrentLayout } from '../../store/legacy';
 import { StateStore } from '../../store/state';
 import { startEtcd } from '../launch/etcd-process';
@@ -14,7 +16,7 @@ import { KEELSON } from '../launch/process-cluster';
 import { missingPrograms } from '../launch/programs';
 import { outputOf } from './command';
 import { describeState } from './conversion/states';
-import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
+import { LAST_RELEASE, releasedCommand, releaseFolder, whyUnavailable } from './release';
 
 t.setTimeout(600_000);
 
@@ -71,5 +73,17 @@ t.test(
       const released = await restore(releasedCommand(LAST_RELEASE), 'released', bump);
       t.strictSame(await restore(KEELSON, 'current', bump), released, `a bump of ${bump}`);
     }
+  },
+);
+
+t.test(
+  `a newer file does not fail the scheduled backups of ${LAST_RELEASE}`,
+  { skip: whyUnavailable(LAST_RELEASE) },
+  async (t) => {
+    const file = join(t.testdir(), 'backup');
+    await writeSnapshot(file);
+    const module = join(releaseFolder(LAST_RELEASE), 'dist/runtime/cluster/backups/backup-files');
+    const released = require(module) as typeof BackupFiles;
+    t.equal(await released.readBackup(file), undefined);
   },
 );

@@ -2,7 +2,8 @@
  * A snapshot of the store in a file. All numbers are big-endian.
  *
  *   0     8 bytes   "keelsnap"
- *   8     u32       version of the format: 1, or 2 with padding, which releases up to 0.6.0 sent
+ *   8     u32       version of the format: 3. With a state of an old layout it is 1, or 2 with
+ *                   padding, which releases up to 0.6.0 sent.
  *   12    u32       length n of the state's header
  *   16    u64       creation time: milliseconds since 1970
  *   24    n bytes   the state's header (snapshot-format.ts), with its own checksum
@@ -22,6 +23,7 @@ import { crc32 } from '../../base/encoding/crc32';
 import { CommandError } from '../../base/failure';
 import { replaceFile } from '../../base/files/durable';
 import { isStoreError } from '../errors';
+import { isLegacySnapshot } from '../legacy';
 import { backupCheckOf, type BackupCheck } from './backup-check';
 import type { OnProgress } from './progress';
 
@@ -31,8 +33,13 @@ export const MAGIC = utf8('keelsnap');
 const BBOLT_MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
 /** The first bytes of gzip, zip, xz, zstd and bzip2, in hex. */
 const PACKED = /^(1f8b|504b0304|fd377a585a00|28b52ffd|425a68)/;
-const VERSION = 1;
+const LEGACY_VERSION = 1;
 const PADDED_VERSION = 2;
+/**
+ * It rises with the state's layout. An older release then passes over the file among its scheduled
+ * backups, whereas a state's header that it cannot decode would fail them all.
+ */
+const VERSION = 3;
 const PADDING_LENGTH_BYTES = 2;
 const FIXED_BYTES = 24;
 const TRAILER_BYTES = 32;
@@ -49,6 +56,7 @@ export interface SnapshotFileHead {
 /** A snapshot file whose header has been verified. The rest has not. */
 export interface SnapshotFile extends SnapshotFileHead {
   readonly path: string;
+  readonly version: number;
   readonly bytes: number;
   /** Between the state and the trailer. */
   readonly paddingBytes: number;
@@ -111,7 +119,7 @@ async function* snapshotBytes(
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const start = encodeHead(head, VERSION);
+  const start = encodeHead(head, isLegacySnapshot(head.header) ? LEGACY_VERSION : VERSION);
   const hash = createHash('sha256').update(start);
   yield start;
   for await (const piece of pieces) {
@@ -151,10 +159,10 @@ export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
     }
     const view = new DataView(fixed.buffer, fixed.byteOffset);
     const version = view.getUint32(8);
-    if (version !== VERSION && version !== PADDED_VERSION) {
+    if (version < LEGACY_VERSION || version > VERSION) {
       throw new CommandError(
-        `Snapshot ${path} has unsupported format version ${version} (supported: ${VERSION} and ` +
-          `${PADDED_VERSION}). Use the keelson version that wrote it, or a newer one.`,
+        `Snapshot ${path} has unsupported format version ${version} (supported: ` +
+          `${LEGACY_VERSION} to ${VERSION}). Use the keelson version that wrote it, or a newer one.`,
       );
     }
     const length = view.getUint32(12);
@@ -165,8 +173,9 @@ export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
       throw damaged(path, 0, 'header checksum mismatch');
     }
     const header = head.subarray(FIXED_BYTES, end);
-    const paddingBytes = version === VERSION ? 0 : await readPaddingLength(file, size);
-    return { path, bytes: size, madeMs: Number(view.getBigUint64(16)), header, paddingBytes };
+    const paddingBytes = version === PADDED_VERSION ? await readPaddingLength(file, size) : 0;
+    const madeMs = Number(view.getBigUint64(16));
+    return { path, version, bytes: size, madeMs, header, paddingBytes };
   });
 }
 
@@ -219,7 +228,7 @@ export async function checkSnapshotFile(
 ): Promise<BackupCheck> {
   const { path, header, bytes, paddingBytes } = file;
   const start = stateOffset(header);
-  const hash = createHash('sha256').update(encodeHead(file, versionOf(file)));
+  const hash = createHash('sha256').update(encodeHead(file, file.version));
   try {
     for await (const piece of readState(file)) {
       hash.update(piece);
@@ -277,10 +286,6 @@ export function trailingDigest(
     const stored = await read(file, Math.max(0, length), TRAILER_BYTES + 1);
     return digest.equals(stored) ? digest.toString('hex') : undefined;
   });
-}
-
-function versionOf({ paddingBytes }: SnapshotFile): number {
-  return paddingBytes === 0 ? VERSION : PADDED_VERSION;
 }
 
 /** A corrupt length is detected later, by the checksums. */

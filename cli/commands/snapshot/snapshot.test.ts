@@ -16,6 +16,10 @@ import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import type { Revision } from '../../../store/kv';
 import { Replica } from '../../../store/replica';
 import { StateImport, StateStore } from '../../../store/state';
+import {
+  decodeSnapshotHeader,
+  encodeSnapshotHeader,
+} from '../../../store/state/snapshot/snapshot-format';
 import { Bench, CLUSTER, CONF, put } from '../../../store/state/test-support';
 import {
   readClusterFile,
@@ -119,11 +123,20 @@ t.test('a snapshot with padding, as 0.6.0 sent it to etcdctl, is as good', async
   }
 });
 
+t.test('only a file with an old layout has the version that 0.9.0 reads', async (t) => {
+  const { path } = await snapshotFile(t);
+  const file = await openSnapshotFile(path);
+  t.equal(file.version, 3);
+  const header = encodeSnapshotHeader({ ...decodeSnapshotHeader(path, file.header), schema: 4 });
+  await writeSnapshotFile(path, { ...file, header }, readState(file));
+  t.equal((await openSnapshotFile(path)).version, 1);
+});
+
 t.test('a transfer that breaks leaves nothing that looks whole', async (t) => {
-  const { root } = await snapshotFile(t);
+  const { root, path } = await snapshotFile(t);
   const broken = writeSnapshotFile(
     join(root, 'broken'),
-    { madeMs: 0, header: new Uint8Array(3) },
+    await openSnapshotFile(path),
     // eslint-disable-next-line @typescript-eslint/require-await -- a stream that fails at once
     (async function* () {
       yield new Uint8Array(10);

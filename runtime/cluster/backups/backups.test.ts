@@ -10,7 +10,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { recordedLogs } from '../../../store/replica';
 import type { MemberStatus } from '../../../store';
-import { CLUSTER } from '../../../store/state/test-support';
+import { Bench, CLUSTER } from '../../../store/state/test-support';
 import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory';
 import { earlierBackupFinder } from './earlier-backups';
 import { leavingRoom } from './leave-room';
@@ -349,6 +349,8 @@ t.test('a hanging backup is reported; stopping it leaves no file', async (t) => 
 t.test("a backup leaves room on the store's disk, and may fill another (S78)", async (t) => {
   const directory = t.testdir();
   const MIB = 2 ** 20;
+  const source = (await Bench.open()).store.export('backup');
+  const head = { madeMs: 0, header: (await source.meta()).header };
   const save = (mib: number, storeMib: number, backupsMib = storeMib) => {
     const piece = new Uint8Array(Math.min(mib, 1) * MIB);
     const write = leavingRoom(['roomy', 'member'], {
@@ -356,7 +358,7 @@ t.test("a backup leaves room on the store's disk, and may fill another (S78)", a
       ofBackups: () => Promise.resolve(backupsMib * MIB),
     });
     const pieces = Readable.from(Array.from({ length: Math.ceil(mib) }, () => piece));
-    return write(join(directory, 'backup'), { madeMs: 0, header: new Uint8Array(1) }, pieces);
+    return write(join(directory, 'backup'), head, pieces);
   };
   const full = { message: /would fill the disk of the store/ };
   await t.rejects(save(8, 48), full);
@@ -367,6 +369,5 @@ t.test("a backup leaves room on the store's disk, and may fill another (S78)", a
   await t.resolves(save(8, 49, 0), "the backups' own disk is full");
   await t.resolves(save(8, 0, 49), "the store's own disk is full");
   const write = leavingRoom([join(directory, 'elsewhere')]);
-  const head = { madeMs: 0, header: new Uint8Array(1) };
   await t.resolves(write(join(directory, 'backup'), head, Readable.from([head.header])));
 });
