@@ -45,8 +45,8 @@ export class Needs {
     const missingBytes = neededBytes - spareBytes;
     if (missingBytes <= 0) return;
     const problem =
-      `a second copy needs ${mebibytes(neededBytes)} of disk space while it is written. Free ` +
-      `${mebibytes(missingBytes)} more`;
+      `a second copy needs ${mebibytes(neededBytes)} of disk space while it is written, beside ` +
+      `the member's reserve. Free ${mebibytes(missingBytes)} more`;
     throw refusal(old, problem);
   }
 }

@@ -160,7 +160,7 @@ t.test('without enough space or memory it changes nothing, and says how much', a
   disk.freeBytes = () => Promise.resolve(freeBytes);
   await t.rejects(withEngines(convert), {
     code: 'STORE_NO_SPACE',
-    message: /needs 1 MiB of disk space.* Free 3 MiB more.* Nothing was changed/,
+    message: /needs 1 MiB of disk space.*reserve\. Free 3 MiB more.* Nothing was changed/,
   });
   t.strictSame((await disk.list('state')).toSorted(), ['1', 'CURRENT-STATE']);
   const found = await withEngines(async (engines) => recordsOf(await engines.open()));
