@@ -4,6 +4,7 @@
  * The IDs differ, because they derive from a snapshot in the release's own format.
  */
 import { execFileSync } from 'node:child_process';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
 import { withStoppedMember } from '../../runtime/admin/offline-member';
@@ -83,7 +84,7 @@ t.test(
     const file = join(t.testdir(), 'backup');
     await writeSnapshot(file);
     const module = join(releaseFolder(LAST_RELEASE), 'dist/runtime/cluster/backups/backup-files');
-    const released = require(module) as typeof BackupFiles;
+    const released = createRequire(__filename)(module) as typeof BackupFiles;
     t.equal(await released.readBackup(file), undefined);
   },
 );

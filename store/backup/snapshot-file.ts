@@ -36,8 +36,8 @@ const PACKED = /^(1f8b|504b0304|fd377a585a00|28b52ffd|425a68)/;
 const LEGACY_VERSION = 1;
 const PADDED_VERSION = 2;
 /**
- * It rises with the state's layout. An older release then passes over the file among its scheduled
- * backups, whereas a state's header that it cannot decode would fail them all.
+ * The version rises with the state's layout. An older release then passes over the file among its
+ * scheduled backups, whereas a state's header that it cannot decode would fail them all.
  */
 const VERSION = 3;
 const PADDING_LENGTH_BYTES = 2;
