@@ -68,7 +68,7 @@ t.test('members with different limits carry the largest requests, and agree', as
   const next = replaced.header!.revision;
   t.ok(FIRST.equals(replaced.prevKv!.value));
   t.ok(SECOND.equals(await plain.read()));
-  t.match(await native.status(), { format: { version: 4 } });
+  t.match(await native.status(), { format: { version: 5 } });
   await t.rejects(a.etcd.ask(KV.put, { key: utf8('big1'), value: FIRST }), /request is too large/);
   await t.rejects(plain.etcd.ask(KV.put, { key: KEY, value: FIRST }), /larger than max/);
 
@@ -149,7 +149,7 @@ t.test('members with different limits carry the largest requests, and agree', as
     t.ok(FIRST.equals(await restored.read(revision)), 'a backup has the history');
     const client = connectStore({ insecurePlaintext: true, endpoints: [restored.address] });
     t.teardown(() => client.close());
-    t.match(await client.status(), { format: { version: 4 } });
+    t.match(await client.status(), { format: { version: 5 } });
     await restored.etcd.ask(Cluster.memberAdd, { peerUrls: [String(joiner['listen-peer-urls'])] });
     const joined = await start(t, { ...joiner, 'initial-cluster-state': 'existing' });
     await joined.member.logged(/receiving a snapshot/);
