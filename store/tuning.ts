@@ -141,7 +141,7 @@ const READS = {
   /** The values that a range reads at once. That fits a page of 500 and one more pair. */
   rangeChunk: { records: 1_000, bytes: MIB },
   /** A long range reads fewer at once, so that they do not outlive the young generation. */
-  streamedRecords: 256,
+  streamedRecords: 350,
   lookups: {
     /** So few records are read on this thread, for a client and for an apply. */
     syncRecords: 16,

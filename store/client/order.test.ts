@@ -67,10 +67,10 @@ withStore('pages in reverse are of one revision, also if cut by size', async (t,
 withStore('the last key is found without a scan of its range', async (t, store) => {
   await Promise.all(Array.from({ length: 300 }, (_, i) => store.put(`k${1000 + i}`, '')));
   // eslint-disable-next-line @typescript-eslint/unbound-method -- `capture` passes `this` on
-  const scans = t.capture(MemoryEngine.prototype, 'iterate', MemoryEngine.prototype.iterate);
+  const gets = t.capture(MemoryEngine.prototype, 'getSync', MemoryEngine.prototype.getSync);
   const last = await store.list({ prefix: 'k' }, { reverse: true, limit: 1 });
   t.strictSame([keysOf(last.keyValues), last.more], [['k1299'], true]);
-  t.match(scans.args(), [[Object, { reverse: true }]]);
+  t.equal(gets.args().length, 2, 'the last key, and one that shows that there are more');
 });
 
 withStore('the order combines with a selection, or is rejected', async (t, store) => {

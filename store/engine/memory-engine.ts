@@ -29,11 +29,13 @@ interface Change {
 /** The overhead per change beyond key and value, as in LevelDB's memory table. */
 const CHANGE_OVERHEAD_BYTES = 48;
 
-/** A scan yields only after this many pairs, which is more than a page of a list. */
-const PAIRS_BEFORE_TURNS = 2_000;
+/** A scan yields after each chunk of this many pairs, so only a long catch-up of a watch does. */
+const PAIRS_PER_TURN = 32;
 
-/** A `getMany` of this many keys yields, which is more than a page of a list too. */
-const KEYS_FOR_TURN = 512;
+/** Lookups yield once for this many keys, which is more than a page of a list. */
+const KEYS_PER_TURN = 512;
+/** A smaller lookup does not count. */
+const COUNTED_KEYS_MIN = 64;
 
 /** Called before each batch becomes visible. A throw simulates a crash at that point. */
 export type WriteObserver = (batch: { readonly length: number; readonly sync: boolean }) => void;
@@ -73,6 +75,7 @@ export class MemoryEngine implements KvEngine {
   readonly #onWrite: WriteObserver | undefined;
   readonly #gate: EngineGate | undefined;
   readonly #turn: MemoryEngineOptions['turn'];
+  #keysSinceTurn = 0;
   #pairs: Pairs;
   #durable: Pairs;
   #unsynced: (readonly Change[])[] = [];
@@ -150,8 +153,11 @@ export class MemoryEngine implements KvEngine {
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     const values = keys.map((key) => this.#pairs.get(key));
+    if (keys.length >= COUNTED_KEYS_MIN) this.#keysSinceTurn += keys.length;
+    const isTurnDue = this.#keysSinceTurn >= KEYS_PER_TURN;
+    if (isTurnDue) this.#keysSinceTurn = 0;
     // A real engine reads in another thread, so callers must not expect a result in the same turn.
-    await (keys.length >= KEYS_FOR_TURN ? this.#turn?.() : undefined);
+    await (isTurnDue ? this.#turn?.() : undefined);
     return values;
   }
 
@@ -163,9 +169,10 @@ export class MemoryEngine implements KvEngine {
     return {
       next: async (count) => {
         assert(count >= 1, 'an iterator is asked for at least one pair', { count });
-        await (pairsRead < PAIRS_BEFORE_TURNS ? undefined : this.#turn?.());
+        await (pairsRead < PAIRS_PER_TURN ? undefined : this.#turn?.());
         const chunk: EngineEntry[] = [];
-        while (chunk.length < count) {
+        const length = this.#turn === undefined ? count : Math.min(count, PAIRS_PER_TURN);
+        while (chunk.length < length) {
           const step = entries.next();
           if (step.done === true) break;
           const [key, value] = step.value;

@@ -91,8 +91,10 @@ t.test('a walk that stops early has read little, and a long one few chunks', asy
   const { engine, store, costOf } = await counted([putAll(1_500)]);
   const walk = (pairs: number) => store.ranges.walk(ALL, at(0), () => --pairs > 0);
   t.equal(await costOf(() => walk(1)), DEFAULT_TUNING.lookups.syncRecords);
-  await costOf(async () => t.equal(await walk(Infinity), true));
-  t.equal(engine.iterators, 3, '128, 1,000 and the rest');
+  const chunks = t.capture(engine, 'getMany', engine.getMany.bind(engine));
+  t.equal(await walk(Infinity), true);
+  const lengths = chunks.args().map(([keys]) => (keys as unknown[]).length);
+  t.same(lengths, [128, 350, 350, 350, 306]);
 });
 
 t.test('a list does not read ahead beyond its limit of bytes', async (t) => {
