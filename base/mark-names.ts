@@ -13,7 +13,6 @@ export const STORAGE_MARK_NAMES = [
   // store/engine
   'start before verification',
   'unverified table merged',
-  'table verified on this thread',
   'damage found after the start',
   'merged table of an earlier run verified',
   'snapshot became an iterator',

@@ -93,7 +93,6 @@ export class UnverifiedTables {
     for (const table of this.#neededBy(spans)) {
       const damage = this.#damaged.get(table);
       if (damage !== undefined) throw damage;
-      mark('table verified on this thread');
       try {
         this.#options.links.checkSync(table);
       } catch (error) {
