@@ -110,7 +110,10 @@ async function* start({ first }: GrowingCluster, keys: number): AsyncGenerator<F
     await expectCount(first, keys);
   }
   yield ['start after a kill', formatSeconds(median(times))];
-  yield ['peak anonymous memory of the starts', `${formatValue(first.peakAnonymousBytes / 1e6)} MB`];
+  yield [
+    'peak anonymous memory of the starts',
+    `${formatValue(first.peakAnonymousBytes / 1e6)} MB`,
+  ];
 }
 
 async function* backup({ first }: GrowingCluster): AsyncGenerator<Figure> {

@@ -38,7 +38,8 @@ export class TableSums implements RecordSink {
     if (keysHash === undefined) return undefined;
     const sum = this.hash.slice();
     addHash128(sum, keysHash);
-    const [found, expected] = [hash128ToHex(sum), hash128ToHex(applied.stateHash)];
+    const found = hash128ToHex(sum);
+    const expected = hash128ToHex(applied.stateHash);
     return found === expected
       ? undefined
       : `state hash mismatch: got ${found}, expected ${expected}`;

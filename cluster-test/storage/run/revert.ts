@@ -51,7 +51,8 @@ async function recordsOf(engine: KvEngine): Promise<Records> {
 
 function differingKeys(before: Records, after: Records): string[] {
   const differs = (key: string): boolean => {
-    const [old, current] = [before.get(key), after.get(key)];
+    const old = before.get(key);
+    const current = after.get(key);
     return old === undefined || current === undefined || Buffer.compare(old, current) !== 0;
   };
   return [...new Set([...before.keys(), ...after.keys()])].filter(differs).sort();

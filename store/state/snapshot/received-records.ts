@@ -62,7 +62,8 @@ export class ReceivedRecords {
   /** Runs the checks of the end marker. `counts` is what the source reports having sent. */
   end(counts: RecordCounts): void {
     for (const namespace of new Set([...counts.keys(), ...this.#counts.keys()])) {
-      const [found = 0, expected = 0] = [this.#counts.get(namespace), counts.get(namespace)];
+      const found = this.#counts.get(namespace) ?? 0;
+      const expected = counts.get(namespace) ?? 0;
       if (found === expected) continue;
       throw this.#origin.refuse(
         `namespace ${namespace} has ${found} records instead of ${expected}`,

@@ -7,6 +7,7 @@ import { ConnectionLimit } from '../../../../base/node/connection-limit';
 import { HeldDirectory } from '../../../../base/node/held-directory';
 import { openFilesLimit } from '../../../../base/node/open-files-limit';
 import { RealClock } from '../../../../base/node/real-clock';
+import type { Disk } from '../../../../base/ports/disk';
 import { realCredentials } from '../../../../base/node/real-credentials';
 import { RealDisk } from '../../../../base/node/real-disk';
 import { systemRandom } from '../../../../base/node/real-random';
@@ -130,16 +131,6 @@ export class MemberHost {
     const folder = await held.use((at) => takeFolder(plan, at));
     const connections = new ConnectionLimit({ clock, logger });
     const network = (this.#network = new MemberNetwork(plan, { connections, logger }));
-    const createEngines = (): LevelEngineSet =>
-      new LevelEngineSet({
-        clock,
-        disk,
-        root,
-        quotaBytes: config.quotaBytes,
-        openFilesLimit: openFilesLimit(),
-        probe: probeLevel,
-        logger,
-      });
     const { random } = systemRandom();
     const { random: logRandom } = systemRandom();
     const isLogCreationAllowed = config.isLogCreationAllowed !== false && !held.useSync(hasHadLog);
@@ -160,7 +151,7 @@ export class MemberHost {
       network,
       originOf: network.originOf,
       credentials: realCredentials(),
-      createEngines,
+      createEngines: () => this.#createEngines(plan, disk),
       waitsForSpace: false,
       leaseClock: new ElapsedClock(),
       leaseJournal: folder?.deadlines ?? inheritedDeadlines(held.anchored),
@@ -193,6 +184,18 @@ export class MemberHost {
       if (isShared) defer(await network.share(folder.socketPath));
     }
     return { addresses: [replica.address], ended, renewCertificates: () => undefined };
+  }
+
+  #createEngines({ directory, config }: MemberPlan, disk: Disk): LevelEngineSet {
+    return new LevelEngineSet({
+      clock: this.#clock,
+      disk,
+      root: directory,
+      quotaBytes: config.quotaBytes,
+      openFilesLimit: openFilesLimit(),
+      probe: probeLevel,
+      logger: this.#logger,
+    });
   }
 
   /** Checks or writes `member.json`. A first start that fails takes its files back. */
