@@ -38,8 +38,3 @@ export function sizeOf({ keyValue, supersededMain = 0 }: StoredVersion): Version
   const { key, value, version } = keyValue;
   return { key, valueBytes: value.length, version, endRevision: supersededMain };
 }
-
-/** Whether a version only awaits its removal. Its value may be gone already. */
-export function isCompacted({ supersededMain }: StoredVersion, compactRevision: number): boolean {
-  return supersededMain !== undefined && supersededMain < compactRevision;
-}

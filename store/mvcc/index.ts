@@ -2,9 +2,7 @@
 export { decodeAlarm } from './alarm-record';
 export { authDifferences, decodeAuth } from './auth-record';
 export {
-  BodyReader,
   checkedBody,
-  CRC_BYTES,
   corrupt,
   decodeBody,
   describeKey,
@@ -27,7 +25,7 @@ export {
 } from './key-index/index-record';
 export { KeyIndex } from './key-index/key-index';
 export { Replay } from './key-index/replay';
-export { addToStateHash, hashPair, removeFromStateHash } from './state-hash';
+export { addToStateHash, hashPair } from './state-hash';
 export { TableSums } from './table-sums';
 export { decodeGrants, putGrants, type GrantsRecord } from './grants-record';
 export { decodeUntimed, putUntimed, type UntimedRecord } from './untimed-record';
@@ -42,7 +40,6 @@ export {
   NAMESPACE,
   namespaceBounds,
   revisionOfKey,
-  type Bounds,
 } from './keyspace';
 export { decodeLease, putLease, type LeaseRecord } from './lease-record';
 export { decodeMember, decodeRemovedMember, putMember } from './member-record';

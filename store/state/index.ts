@@ -1,10 +1,8 @@
 /** The replicated state on an engine: apply, reads, old events. */
 export type { Configuration, MemberTable } from '../mvcc';
-export type { AppliedPosition, BatchResult, StateEntry } from './apply/batch-result';
+export type { BatchResult, StateEntry } from './apply/batch-result';
 export { attachedKeys } from './read/attached-keys';
 export { EventReader, type EventSlice } from './read/event-reader';
-export { TurnBudget } from './read/turn-budget';
-export { RangeReader } from './read/range-reader';
 export { FileExport } from './snapshot/file-export';
 export { FileImport } from './snapshot/file-import';
 export { ForeignSnapshot } from './snapshot/foreign-snapshot';
@@ -16,9 +14,6 @@ export {
   decodeFilesHeader,
   decodeSnapshotHeader,
   encodedBytes,
-  encodeEnd,
-  encodeRecords,
-  encodeSnapshotHeader,
   snapshotDamage,
   SnapshotStreamParser,
   type SnapshotHeader,
@@ -27,7 +22,6 @@ export { StateExport } from './snapshot/state-export';
 export type { HashPoint, StateHashes } from './integrity/state-hashes';
 export type { ReclaimMode } from './reclaimer';
 export { checkOwner, openState } from './open';
-export { exportMetaOf } from './snapshot/export-meta';
 export { writeFirstIndex } from './snapshot/first-index';
 export { checkOrigin, putOwnRecords, StateImport } from './snapshot/state-import';
 export type { StateImportOptions } from './snapshot/state-import';
