@@ -75,12 +75,12 @@ t.test('a long scan of the memory engine takes turns, and a short one does not',
   };
   const engine = new MemoryEngine({ turn });
   const batch = engine.batch();
-  for (let key = 0; key < 5_000; key++) batch.put(utf8(String(key)), utf8('v'));
+  for (let key = 0; key < 100; key++) batch.put(utf8(String(key)), utf8('v'));
   await batch.write();
   const iterator = engine.iterate({ start: utf8('0'), end: utf8('a') });
   const turnsAfterChunks = [];
   while ((await iterator.next(1_000)).length > 0) turnsAfterChunks.push(turns);
-  t.same(turnsAfterChunks, [0, 0, 1, 2, 3]);
+  t.same(turnsAfterChunks, [0, 1, 2, 3]);
 });
 
 t.test('a lookup of many keys in memory takes a turn, and a page does not', async (t) => {

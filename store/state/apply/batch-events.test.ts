@@ -50,9 +50,9 @@ t.test('a watch that starts while a batch waits gets its previous pairs (S31)', 
     const wantsPrevious = (key: Uint8Array): boolean => wanted.includes(fromUtf8(key));
     const bench = await open({ tuning: tuningWith(TINY), faults, wantsPrevious }, engine);
     wanted = 'abcd';
-    engine.iterate = (...given) => {
+    engine.getMany = (...given) => {
       if (step === 'read') void startWatch();
-      return ReadCounter.prototype.iterate.apply(engine, given);
+      return ReadCounter.prototype.getMany.apply(engine, given);
     };
     const outcome = await bench.apply(putAll('abcdef', 'new'));
     t.equal(previousOf(outcome), 'a:old b:old c:old d:old e:old f:-', step);
