@@ -129,7 +129,7 @@ const INDEX = {
     /** Less than this is replayed in a tenth of a second. */
     replayedBytesMin: 32 * MIB,
     /** How many times the index's size may have to be replayed. */
-    replayedFactor: 8,
+    replayedFactor: 4,
     /** A stop stores the index if a start would replay more than its size, and more than this. */
     stopBytesMin: MIB,
     /** The size of one record, which is written between two applies. */

@@ -21,8 +21,8 @@ export const pureCrc32: Crc32 = (bytes, start = 0) => {
   return ~crc >>> 0;
 };
 
-/** From this size on, an addon that uses the processor's instructions is 2 to 4 times faster. */
-const LARGE_BYTES = 2048;
+/** From this size on, an addon that uses the processor's instructions is up to 4 times faster. */
+const LARGE_BYTES = 128;
 
 let current: Crc32 = pureCrc32;
 let large: Crc32 | undefined;

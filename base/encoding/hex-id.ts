@@ -19,7 +19,7 @@ export const NO_ID = '0000000000000000';
 
 /** Whether `value` has the form of an id. */
 export function isHexId(value: unknown): value is string {
-  return typeof value === 'string' && PATTERN.test(value);
+  return value === NO_ID || (typeof value === 'string' && PATTERN.test(value));
 }
 
 /** Draws an id that is not {@link NO_ID}. `bits` 63 keeps it positive as a signed integer. */

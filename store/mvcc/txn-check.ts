@@ -2,6 +2,7 @@
  * Stateless validation of transactions: sizes, and that no key changes twice (S21, S25). It runs
  * before a command is proposed, and again at apply (S20).
  */
+import { bytesId } from '../../base/encoding/bytes';
 import { isHexId, NO_ID } from '../../base/encoding/hex-id';
 import { storeError, type StoreError } from '../errors';
 import { asRange, countBelow, isEmptyRange, overlapping, type RangeOrKey } from '../key-range';
@@ -128,32 +129,44 @@ function checkCompares(txn: Txn): StoreError | undefined {
   return undefined;
 }
 
-/** Keys that a branch changes. Both lists are disjoint and in key order. */
+/** Keys that a branch changes. The lists of ranges are disjoint and in key order. */
 class ChangeSet {
-  readonly #puts: KeyRange[] = [];
+  readonly #putIds = new Set<string>();
+  /** Only a delete or a nested transaction needs the puts in order, so they wait here. */
+  readonly #unsortedPuts: Uint8Array[] = [];
+  readonly #sortedPuts: KeyRange[] = [];
   readonly #deletes: KeyRange[] = [];
 
   /** Returns false if that is a key's second change. */
-  put(key: KeyRange): boolean {
-    return !hasAny(this.#deletes, key) && include(this.#puts, key);
+  put(key: Uint8Array): boolean {
+    const { size } = this.#putIds;
+    if (this.#putIds.add(bytesId(key)).size === size) return false;
+    this.#unsortedPuts.push(key);
+    return this.#deletes.length === 0 || !hasAny(this.#deletes, asRange({ key }));
   }
 
   /** Returns false if that changes a key a second time. Deletes may overlap each other. */
   delete(range: KeyRange): boolean {
     include(this.#deletes, range);
-    return !hasAny(this.#puts, range);
+    return !hasAny(this.#puts(), range);
   }
 
   overlaps(other: ChangeSet): boolean {
+    const puts = this.#puts();
     return (
-      other.#puts.some((key) => hasAny(this.#puts, key) || hasAny(this.#deletes, key)) ||
-      other.#deletes.some((range) => hasAny(this.#puts, range))
+      other.#puts().some((key) => hasAny(puts, key) || hasAny(this.#deletes, key)) ||
+      other.#deletes.some((range) => hasAny(puts, range))
     );
   }
 
   add(other: ChangeSet): void {
-    for (const key of other.#puts) include(this.#puts, key);
+    for (const { start } of other.#puts()) this.put(start);
     for (const range of other.#deletes) include(this.#deletes, range);
+  }
+
+  #puts(): readonly KeyRange[] {
+    for (const key of this.#unsortedPuts.splice(0)) include(this.#sortedPuts, asRange({ key }));
+    return this.#sortedPuts;
   }
 }
 
@@ -161,15 +174,14 @@ function hasAny(ranges: readonly KeyRange[], within: KeyRange): boolean {
   return overlapping(ranges, within).length > 0;
 }
 
-/** Adds `range`, merged with those that it overlaps. Returns whether it overlapped none. */
-function include(ranges: KeyRange[], range: KeyRange): boolean {
-  if (isEmptyRange(range)) return true;
+/** Adds `range`, merged with those that it overlaps. */
+function include(ranges: KeyRange[], range: KeyRange): void {
+  if (isEmptyRange(range)) return;
   const { length } = overlapping(ranges, range);
   const below = range.end && countBelow(ranges, range.end, ({ start }) => start);
   const from = (below ?? ranges.length) - length;
   const merged = length === 0 ? [range] : joinRanges([...ranges.slice(from, from + length), range]);
   ranges.splice(from, length, ...merged);
-  return length === 0;
 }
 
 /** A branch with one operation has nothing to collide with: most transactions are of that kind. */
@@ -202,7 +214,7 @@ function checkOperation(
       if (!isHexId(leaseId)) return notALease(leaseId);
       const contradiction = checkIgnored(operation);
       if (contradiction !== undefined) return contradiction;
-      return changes?.put(asRange(operation)) === false ? changedTwice() : undefined;
+      return changes?.put(key) === false ? changedTwice() : undefined;
     }
     case 'deleteRange':
       if ('key' in operation.range) {

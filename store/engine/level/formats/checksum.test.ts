@@ -5,7 +5,7 @@ import { shareChecksumAddon } from './checksum';
 
 t.test("the addon's checksums of large inputs match the pure ones", (t) => {
   shareChecksumAddon();
-  for (const length of [2047, 2048, 2149, 70_001]) {
+  for (const length of [127, 128, 229, 70_001]) {
     const bytes = Uint8Array.from({ length }, (_, i) => (i * 7) & 0xff);
     t.equal(crc32(bytes), pureCrc32(bytes));
     t.equal(crc32(bytes.subarray(101), crc32(bytes.subarray(0, 101))), pureCrc32(bytes));
