@@ -20,7 +20,7 @@ import { mark } from '../../base/mark';
 import { decodeFencedProposal } from '../../raft/service';
 import { decodeCommand, type Command } from '../command';
 import { storeError } from '../errors';
-import type { BatchResult, StateEntry } from '../state';
+import { decodeFilesHeader, type BatchResult, type StateEntry } from '../state';
 import type { WorkBudget } from './maintenance/work-budget';
 import { ReplicaState, type ServedState } from './replica-state';
 
@@ -134,7 +134,8 @@ export class Applier implements AnyStateMachine {
   async snapshot(_to?: MemberId, isFallback?: boolean): Promise<StateSnapshot> {
     const snapshot = await this.#source().snapshot(this.#stop.signal, isFallback);
     const next: StateSnapshot['next'] = (bytesMax) => snapshot.next(bytesMax);
-    return { ...snapshot, next: this.#budget?.paced(next) ?? next };
+    const content = decodeFilesHeader('a snapshot', snapshot.header) ? 'files' : 'records';
+    return { ...snapshot, next: this.#budget?.paced(next, content) ?? next };
   }
 
   receive(id: string, meta: SnapshotMeta, header: Uint8Array): Promise<SnapshotSink> {

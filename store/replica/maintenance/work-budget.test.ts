@@ -9,7 +9,12 @@ import { WorkBudget } from './work-budget';
 const MIB = 1024 * 1024;
 
 /** How many pieces of 10 ms each of the jobs and a download do in 3 s. */
-async function piecesOf(setting: { isBusy: boolean; jobs: number; bytes: number }) {
+async function piecesOf(setting: {
+  isBusy: boolean;
+  jobs: number;
+  bytes: number;
+  content?: 'files';
+}) {
   const simulator = new Simulator('budget');
   const { clock } = simulator.process('a');
   const budget = new WorkBudget(clock, DEFAULT_TUNING.budget, () => setting.isBusy);
@@ -28,7 +33,7 @@ async function piecesOf(setting: { isBusy: boolean; jobs: number; bytes: number 
     scheduler.add({ [name]: { step } });
   });
   const piece = new Uint8Array(setting.bytes);
-  const next = budget.paced(() => work(0).then(() => piece));
+  const next = budget.paced(() => work(0).then(() => piece), setting.content);
   const download = async () => {
     while (simulator.nowMs < 3_000) await next();
   };
@@ -49,6 +54,10 @@ t.test('beside clients, one stream gets a third of the time, and three get half'
 
 t.test('slow pieces pause only as long as the least rate allows', async (t) => {
   t.same(await piecesOf({ isBusy: true, jobs: 0, bytes: MIB / 16 }), [250]);
+});
+
+t.test('a transfer of files keeps 16 times that rate', async (t) => {
+  t.same(await piecesOf({ isBusy: true, jobs: 0, bytes: MIB, content: 'files' }), [250]);
 });
 
 t.test('a long piece does not hold up the other jobs for long', (t) => {

@@ -10,6 +10,9 @@ import type { StoreTuning } from '../../tuning';
 /** Reads the next piece of a stream; undefined at its end. */
 type Next<Arguments extends unknown[]> = (...given: Arguments) => Promise<Uint8Array | undefined>;
 
+/** A byte of files counts for less: they are only copied, and a member is missing meanwhile. */
+const FILE_BYTE_SHARE = 1 / 16;
+
 /** The budget of one store. */
 export class WorkBudget {
   readonly #clock: Clock;
@@ -39,7 +42,11 @@ export class WorkBudget {
   }
 
   /** Charges a stream that a client or a peer pulls. Its work includes what the caller does. */
-  paced<Arguments extends unknown[]>(next: Next<Arguments>): Next<Arguments> {
+  paced<Arguments extends unknown[]>(
+    next: Next<Arguments>,
+    content: 'records' | 'files' = 'records',
+  ): Next<Arguments> {
+    const share = content === 'files' ? FILE_BYTE_SHARE : 1;
     let startMs = 0;
     let bytes = 0;
     return async (...given) => {
@@ -47,7 +54,7 @@ export class WorkBudget {
       if (ms > 0) await delay(this.#clock, ms);
       startMs = this.#clock.monotonicMs();
       const piece = await next(...given);
-      bytes = piece?.length ?? 0;
+      bytes = share * (piece?.length ?? 0);
       return piece;
     };
   }
