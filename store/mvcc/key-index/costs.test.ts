@@ -41,6 +41,21 @@ t.test('a key takes about 75 bytes, and a lease 240', (t) => {
   t.end();
 });
 
+t.test('the memory counts each key at once, and nothing for one that is forgotten', (t) => {
+  const index = filled(0);
+  const empty = index.memoryBytes;
+  const keys = Array.from({ length: 50 }, (_, i) => new Uint8Array(40_000).fill(i));
+  for (const [i, key] of keys.entries()) {
+    index.put(firstPut(key, 2), i, 10);
+    if (index.memoryBytes < (i + 1) * key.length) t.fail(`${index.memoryBytes} bytes at key ${i}`);
+  }
+  for (const [sub, key] of keys.entries()) index.delete(key, { main: 3 as Revision, sub }, 1);
+  index.history.shift(keys.length);
+  while (index.prune());
+  t.equal(index.memoryBytes - index.history.memoryBytes, empty);
+  t.end();
+});
+
 t.test('a page splits in the middle, or at its end for keys that come in order', (t) => {
   t.same(pageSizes(filled(22, SMALL)), [7, 7, 8]);
   const index = filled(8, SMALL);

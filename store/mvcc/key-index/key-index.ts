@@ -36,8 +36,6 @@ export class KeyIndex extends IndexReader {
   #keys = 0;
   #liveBytes = 0;
   #largestBytes: number;
-  /** The pages' memory, and how many keys were inserted since it was measured. */
-  #measured: { readonly bytes: number; inserts: number } | undefined;
 
   /** An empty index, or one that takes over a decoded image of `revision`. */
   constructor(
@@ -71,14 +69,9 @@ export class KeyIndex extends IndexReader {
     return this.#largestBytes;
   }
 
-  /** What the index takes. The pages are measured again once they may have grown by a hundredth. */
+  /** What the index takes. */
   get memoryBytes(): number {
-    const { pages } = this.list;
-    if (this.#measured === undefined || this.#measured.inserts >= pages.length) {
-      const bytes = pages.reduce((sum, page) => sum + page.memoryBytes, 0);
-      this.#measured = { bytes, inserts: 0 };
-    }
-    return this.#measured.bytes + this.history.memoryBytes + this.leases.memoryBytes;
+    return this.list.memoryBytes + this.history.memoryBytes + this.leases.memoryBytes;
   }
 
   /** About how much of {@link memoryBytes} is for deleted keys. It takes time for each page. */
@@ -104,8 +97,7 @@ export class KeyIndex extends IndexReader {
         at = page.search(key);
       }
       at = ~at;
-      page.insert(at, key);
-      if (this.#measured !== undefined) this.#measured.inserts += 1;
+      this.list.insert(page, at, key);
     }
     page.own();
     const { numbers, words } = page;
@@ -168,7 +160,6 @@ export class KeyIndex extends IndexReader {
 
   /** Forgets some of the deleted keys whose history is gone. Returns whether others may be left. */
   prune(): boolean {
-    this.#measured = undefined;
     return this.list.prune(this.history.first);
   }
 

@@ -19,6 +19,7 @@ export class PageList {
   readonly pages: KeyPage[];
   readonly #leases: LeaseKeys;
   readonly #limits: StoreTuning['index'];
+  #memoryBytes: number;
 
   constructor(leases: LeaseKeys, limits: StoreTuning['index'], pages: readonly KeyPage[] = []) {
     this.#leases = leases;
@@ -26,6 +27,12 @@ export class PageList {
     this.pages = pages.length > 0 ? [...pages] : [new KeyPage(EMPTY_BYTES)];
     for (const page of pages.slice(1)) page.low = new Uint8Array(page.keyAt(0));
     for (const page of pages) this.#recount(page);
+    this.#memoryBytes = this.pages.reduce((sum, page) => sum + page.memoryBytes, 0);
+  }
+
+  /** What the pages take. */
+  get memoryBytes(): number {
+    return this.#memoryBytes;
   }
 
   /** The number of the page that has the key, or would have it. */
@@ -71,6 +78,13 @@ export class PageList {
     }
   }
 
+  /** See {@link KeyPage.insert}. */
+  insert(page: KeyPage, at: number, key: Uint8Array): void {
+    const before = page.memoryBytes;
+    page.insert(at, key);
+    this.#memoryBytes += page.memoryBytes - before;
+  }
+
   /** Splits a full page, into which `key` is to be inserted at `at`. False if it has room. */
   splitIfFull(page: KeyPage, at: number, key: Uint8Array): boolean {
     const { pageKeys, pageKeyBytes } = this.#limits;
@@ -83,6 +97,7 @@ export class PageList {
     const next = new KeyPage(new Uint8Array((moved[0] as MovedEntry).key));
     next.keySetRevision = page.keySetRevision;
     this.pages.splice(this.numberOf(key) + 1, 0, next);
+    this.#memoryBytes += next.memoryBytes;
     this.#refill(next, moved);
     this.#refill(page, entries);
     return true;
@@ -128,11 +143,14 @@ export class PageList {
     this.#refill(next, []);
     if (moved.length > 0) this.#refill(page, [...page.entries(), ...moved]);
     this.pages.splice(number + 1, 1);
+    this.#memoryBytes -= next.memoryBytes;
     return true;
   }
 
   #refill(page: KeyPage, entries: readonly MovedEntry[]): void {
+    const before = page.memoryBytes;
     page.refill(entries);
+    this.#memoryBytes += page.memoryBytes - before;
     this.#recount(page);
   }
 
