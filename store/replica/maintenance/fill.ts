@@ -26,6 +26,8 @@ export const ROOM = 0.9;
 export const FILLED = 0.8;
 /** A little below {@link ROOM}, since compression and the index's pages are estimated. */
 const AIM = 0.88;
+/** Files that were never smaller than this share of their records are not rewritten for the quota. */
+export const INCOMPRESSIBLE = 0.95;
 
 /** What counts against the quota: the records, or their compressed files if those are smaller. */
 export function dataBytesOf({
@@ -103,7 +105,9 @@ export class Fill {
 
   #dataRevision(share: number): number | undefined {
     const { index, density } = this.sizes;
-    const historyBytes = (share * this.#capacity.quotaBytes) / density - index.liveBytes;
+    // Without a rewrite, the files stay as large as they are.
+    const shrinkage = density < INCOMPRESSIBLE ? density : 1;
+    const historyBytes = (share * this.#capacity.quotaBytes) / shrinkage - index.liveBytes;
     return historyBytes < 0 ? undefined : index.history.revisionLeaving(historyBytes);
   }
 

@@ -58,8 +58,8 @@ async function setUp(t: Test, size: number, config: Partial<ReplicaConfig>) {
   return { cluster, leader, run, wait, own, write, fill, remove, compact, slowBackup, warnings };
 }
 
-/** Makes the files a quarter of the records, and keeps removed ones in them until a pass. */
-function compress({ engines }: SimMember): { passes: number } {
+/** Makes the files a share of the records, and keeps removed ones in them until a pass. */
+function compress({ engines }: SimMember, share = 0.25): { passes: number } {
   const engine: KvEngine = engines.current;
   const sizeBytes = engine.sizeBytes.bind(engine);
   const seen = { passes: 0 };
@@ -69,7 +69,7 @@ function compress({ engines }: SimMember): { passes: number } {
     const now = await sizeBytes();
     bytes += Math.max(0, now - lastBytes);
     lastBytes = now;
-    return bytes / 4;
+    return bytes * share;
   };
   engine.reclaim = async () => {
     seen.passes += 1;
@@ -140,6 +140,16 @@ t.test('compressed data counts by its files, and removed records do not fill it'
   await wait(10);
   const { revision } = await write(put('a'));
   t.ok(own().compactRevision() < revision - 2, 'the newest deletes stay');
+});
+
+t.test('data that barely compresses clears its alarm too', async (t) => {
+  for (const share of [0.94, 0.96, 0.98]) {
+    const { leader, wait, write, fill } = await setUp(t, 1, QUOTA);
+    compress(leader, share);
+    await fill(() => 'k', 112, { bytes: 10_000 });
+    await wait(20);
+    await t.resolves(write(put('a')), `files of ${share} times the records`);
+  }
 });
 
 t.test('an index that lacks memory raises the alarm, and names that cause', async (t) => {

@@ -4,7 +4,7 @@
  * remains, so it waits until it frees as much, unless the space is needed. Pure.
  */
 import type { StoreTuning } from '../../tuning';
-import { heldBytesOf, ROOM, type Sizes } from './fill';
+import { heldBytesOf, INCOMPRESSIBLE, ROOM, type Sizes } from './fill';
 
 /** What the decision rests on. */
 export interface Waste extends Sizes {
@@ -16,8 +16,6 @@ export interface Waste extends Sizes {
 /** On a tight disk, a pass is worth it for this share of what remains, and in smaller files. */
 const TIGHT_SHARE = 0.25;
 const TIGHT_BYTES_MIN = 2 * 1024 * 1024;
-/** Files that were never smaller than this share of their records will not get below them. */
-const INCOMPRESSIBLE = 0.95;
 
 /** Whether only compression keeps the data within `limitBytes`, and dead records undo that. */
 export function threatensQuota(waste: Waste, quotaBytes: number, limitBytes: number): boolean {
