@@ -20,6 +20,11 @@ export class FillMeter {
   /** The index's count of removed bytes when the last complete pass began. */
   #reclaimedBytes = -Infinity;
   #density = 1;
+  /**
+   * The least that the data was, less the state's `grownBytes` then. So the data counts as growing
+   * only by puts and leases, and the records of deletes cannot fill a store.
+   */
+  #baseBytes = Infinity;
 
   constructor(state: ServedState, capacity: Capacity) {
     this.#state = state;
@@ -34,7 +39,7 @@ export class FillMeter {
   /** Undefined if the state was replaced meanwhile. */
   async measure(): Promise<Fill | undefined> {
     const state = this.#state.current;
-    const { index } = state;
+    const { index, grownBytes: earlierGrownBytes } = state;
     const earlierBytes = heldBytesOf(index);
     const fileBytes = await state.sizeBytes();
     if (state !== this.#state.current) return undefined;
@@ -42,13 +47,15 @@ export class FillMeter {
       this.#measured = state;
       this.#reclaimedBytes = -Infinity;
       this.#density = 1;
+      this.#baseBytes = Infinity;
     }
     // Dead records only add to the files, so the least ratio since the last pass is the best.
     const earlier = this.deadBytesMax > 0 ? this.#density : 1;
     const heldBytes = Math.min(earlierBytes, heldBytesOf(index));
     this.#density = Math.min(earlier, (fileBytes + 1) / (heldBytes + 1));
     const sizes = { index, usedBytes: state.usedBytes(), fileBytes, density: this.#density };
-    return new Fill(sizes, this.#capacity);
+    this.#baseBytes = Math.min(this.#baseBytes, dataBytesOf(sizes) - earlierGrownBytes);
+    return new Fill(sizes, this.#capacity, this.#baseBytes + state.grownBytes);
   }
 
   /** A pass has ended that began at this `removedBytes` of the index's history. */

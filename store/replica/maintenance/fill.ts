@@ -39,7 +39,9 @@ export function dataBytesOf({
 
 /** What counts against the memory budget: the index as it would be after deleting every key. */
 export function indexBytesOf(index: KeyIndex): number {
-  return index.memoryBytes + HISTORY_ENTRY_BYTES * index.keys;
+  const { memoryBytes, history, keys } = index;
+  // The history grows by whole chunks, each of which would make a delete count.
+  return memoryBytes - history.memoryBytes + HISTORY_ENTRY_BYTES * (history.length + keys);
 }
 
 /** The size of all records in the index, with the history that is compacted but not removed. */
@@ -54,9 +56,10 @@ export class Fill {
   readonly indexBytes: number;
   readonly #capacity: Capacity;
 
-  constructor(sizes: Sizes, capacity: Capacity) {
+  /** Data beyond `dataBytesMax` does not count. */
+  constructor(sizes: Sizes, capacity: Capacity, dataBytesMax = Infinity) {
     this.sizes = sizes;
-    this.dataBytes = dataBytesOf(sizes);
+    this.dataBytes = Math.min(dataBytesOf(sizes), dataBytesMax);
     this.indexBytes = indexBytesOf(sizes.index);
     this.#capacity = capacity;
   }

@@ -142,6 +142,28 @@ t.test('compressed data counts by its files, and removed records do not fill it'
   t.ok(own().compactRevision() < revision - 2, 'the newest deletes stay');
 });
 
+t.test('single deletes do not fill a store that is nearly full', async (t) => {
+  const index = { memory: { ...memoryBudget(), indexBytes: 250_000 } };
+  for (const [config, share] of [
+    [{ quotaBytes: 100_000 }, 1],
+    [{ quotaBytes: 40_000 }, 0.25],
+    [index, 1],
+  ] as const) {
+    const { leader, wait, own, write, fill, remove, warnings } = await setUp(t, 1, config);
+    compress(leader, share);
+    await fill((n) => `k${10 + n}`, 20, { keys: 100, bytes: 15 });
+    await wait(3);
+    for (let n = 10; n < 30; n++) await remove(`k${n}`);
+    await wait(3);
+    await write(put('a'));
+    await wait(10);
+    t.same([warnings, own().compactRevision()], [[], 0]);
+    await fill((n) => `m${10 + n}`, 20, { keys: 100, bytes: 15 });
+    await wait(3);
+    await t.rejects(write(put('a')), FULL, 'puts do');
+  }
+});
+
 t.test('data that barely compresses clears its alarm too', async (t) => {
   for (const share of [0.94, 0.96, 0.98]) {
     const { leader, wait, write, fill } = await setUp(t, 1, QUOTA);
