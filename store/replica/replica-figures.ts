@@ -9,7 +9,7 @@ import type { Revision } from '../kv';
 import type { KvServer, RequestCount } from '../wire';
 import type { Applier } from './applier';
 import type { AssembledStore } from './assemble-store';
-import { indexBytesOf } from './maintenance/fill';
+import { indexBytesOf } from '../state';
 import type { ReplicaState } from './replica-state';
 
 /** A point-in-time sample of a replica's figures. */

@@ -31,3 +31,5 @@ export type { StateStoreOptions } from './state-options';
 export { StateStore } from './state-store';
 export { evaluateTxnAt, verdictAt, type HistoricalState } from './read/read-txn';
 export type { ExportContent } from './snapshot/state-export';
+export { dataBytesOf, Fill, FILLED, heldBytesOf, INCOMPRESSIBLE, indexBytesOf, ROOM } from './fill';
+export type { Capacity, Sizes } from './fill';

@@ -2,9 +2,8 @@
  * Measures a member's state. LevelDB tells only the total size of its files, in which compression
  * and removed records offset each other, so this follows both over time.
  */
-import type { StateStore } from '../../state';
+import { dataBytesOf, Fill, heldBytesOf, type Capacity, type StateStore } from '../../state';
 import type { ServedState } from '../replica-state';
-import { dataBytesOf, Fill, heldBytesOf, type Capacity } from './fill';
 
 /** The size that clients are told. It is never 0, since etcdctl divides by it. */
 export async function databaseBytesOf(state: StateStore): Promise<number> {

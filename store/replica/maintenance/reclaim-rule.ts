@@ -4,7 +4,7 @@
  * remains, so it waits until it frees as much, unless the space is needed. Pure.
  */
 import type { StoreTuning } from '../../tuning';
-import { heldBytesOf, INCOMPRESSIBLE, ROOM, type Sizes } from './fill';
+import { heldBytesOf, INCOMPRESSIBLE, ROOM, type Sizes } from '../../state';
 
 /** What the decision rests on. */
 export interface Waste extends Sizes {

@@ -2,10 +2,9 @@
 import { mark } from '../../../base/mark';
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
-import type { StateStore } from '../../state';
+import { FILLED, type StateStore } from '../../state';
 import { revisionBy } from '../../timeline';
 import type { ServedState } from '../replica-state';
-import { FILLED } from './fill';
 import type { FillMeter } from './fill-meter';
 import type { Job } from './scheduler';
 

@@ -2,7 +2,7 @@
  * How full a member is (S27): its data against the quota, and its index against the memory budget.
  * Pure. Both shrink when history is removed, so it also tells how much history has to go.
  */
-import { HISTORY_ENTRY_BYTES, type KeyIndex } from '../../mvcc';
+import { HISTORY_ENTRY_BYTES, type KeyIndex } from '../mvcc';
 
 /** What a member may hold. */
 export interface Capacity {
