@@ -28,7 +28,7 @@ import { TableSums } from './table-sums';
 /** The state before the batch. The index and the sessions change in place. */
 export interface StateSource {
   readonly index: KeyIndex;
-  readonly leases: ReadonlyMap<string, LeaseRecord>;
+  readonly leases: Pick<ReadonlyMap<string, LeaseRecord>, 'get'>;
   readonly members: MemberTable;
   readonly alarms: Alarms;
   readonly auth: AuthTable;

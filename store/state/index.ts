@@ -33,3 +33,5 @@ export { evaluateTxnAt, verdictAt, type HistoricalState } from './read/read-txn'
 export type { ExportContent } from './snapshot/state-export';
 export { dataBytesOf, Fill, FILLED, heldBytesOf, INCOMPRESSIBLE, indexBytesOf, ROOM } from './fill';
 export type { Capacity, Sizes } from './fill';
+export { evaluateCommand } from './apply/evaluate';
+export { RecordReader } from './read/record-reader';

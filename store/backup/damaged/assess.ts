@@ -4,17 +4,19 @@
  * index names. If they do not, and no hole or gap explains that, anything may be wrong.
  */
 import { utf8 } from '../../../base/encoding/bytes';
-import { hash128ToHex, subtractHash128 } from '../../../base/encoding/hash128';
+import { hash128ToHex, subtractHash128, type Hash128 } from '../../../base/encoding/hash128';
 import type { Entry } from '../../../raft';
 import type { KvEngine } from '../../engine';
 import { asRange, overlapping } from '../../key-range';
 import type { Revision } from '../../kv';
 import { changeBounds, META_KEYS, NAMESPACE, type StoredPut } from '../../mvcc';
 import type { OnProgress } from '../progress';
+import { AppliedWrites } from './applied-writes';
 import type { Collected } from './collect';
 import { ALL_KEYS, Doubts } from './doubts';
 import { findLostVersions, rebuildIndex, type LostVersion, type Rebuilt } from './rebuild-index';
 import { recoverChange } from './recover-change';
+import { recoverFromWal } from './recover-from-wal';
 import { isLive, putChanges, settle, sumTables } from './settle';
 
 const { lease, auth, user, role, member, removedMember, alarm, session } = NAMESPACE;
@@ -63,11 +65,7 @@ export async function assessState(
     isApplied && hash128ToHex(index.hash) === hash128ToHex(expected);
   let rebuilt = await rebuildIndex(engine, collected);
   if (isApplied && !matches(rebuilt)) {
-    const change = await recoverChange(engine, rebuilt, expected, options.wal);
-    if (change !== undefined) {
-      await putChanges(engine, [change]);
-      rebuilt = await rebuildIndex(engine, collected);
-    }
+    rebuilt = await withRecovered(engine, { collected, rebuilt, wal: options.wal }, expected);
   }
   const lostChanges = matches(rebuilt) ? [] : lostChangesOf(rebuilt, collected);
   const doubts = new Doubts();
@@ -87,6 +85,26 @@ export async function assessState(
   });
   doubts.leases ||= missingLeases.length > 0;
   return { doubts, lostVersions, lostChanges, missingLeases };
+}
+
+/** Adds the lost changes that the hash `expected` confirms to the engine and to its index. */
+async function withRecovered(
+  engine: KvEngine,
+  found: { readonly collected: Collected; readonly rebuilt: Rebuilt; readonly wal: readonly Entry[] },
+  expected: Hash128,
+): Promise<Rebuilt> {
+  const { collected, rebuilt, wal } = found;
+  const change = await recoverChange(engine, rebuilt, expected, wal);
+  if (change !== undefined) {
+    await putChanges(engine, [change]);
+    return rebuildIndex(engine, collected);
+  }
+  const writes = new AppliedWrites(wal, collected.position);
+  const { gaps } = rebuilt;
+  const recovered = await recoverFromWal({ engine, collected, gaps, writes }, expected);
+  if (recovered === undefined) return rebuilt;
+  await putChanges(engine, recovered.puts);
+  return { ...rebuilt, index: recovered.index, gaps: [] };
 }
 
 function standInOf({ pair, sub }: LostVersion): StoredPut {

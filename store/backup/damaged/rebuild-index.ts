@@ -3,7 +3,7 @@
  * keys up to its revision even where their records are lost. After it, the gaps show what is.
  */
 import { bytesId, EMPTY_BYTES, keyAfter } from '../../../base/encoding/bytes';
-import { readAll, type KvEngine } from '../../engine';
+import { readAll, type EngineRange, type KvEngine } from '../../engine';
 import type { KeyValue } from '../../kv';
 import {
   changeBounds,
@@ -58,16 +58,9 @@ export interface LostVersion {
 /** Replays the changes in `engine`, onto the stored index if that is whole. */
 export async function rebuildIndex(engine: KvEngine, collected: Collected): Promise<Rebuilt> {
   const { location } = engine;
-  const counter = (key: Uint8Array): number => {
-    const value = collected.meta.get(bytesId(key));
-    return value === undefined ? FIRST_REVISION : decodeMetaCounter(location, key, value);
-  };
-  const compactDone = counter(META_KEYS.compactDone);
-  const cut = cutOf({ compactDone, baseRevision: counter(META_KEYS.baseRevision) });
-  const stored = await loadIndex(engine, collected, cut);
-  const index = stored?.index ?? new KeyIndex();
+  const { index, cut, revision: stored } = await startIndex(engine, collected);
   const gaps: Gap[] = [];
-  let next = { main: (stored?.revision ?? cut) + 1, sub: 0 };
+  let next = { main: (stored ?? cut) + 1, sub: 0 };
   const skipTo = (main: number, sub: number): void => {
     const countMin = main === next.main ? sub - next.sub : main - next.main + sub;
     const lastRevision = sub === 0 ? main - 1 : main;
@@ -87,6 +80,31 @@ export async function rebuildIndex(engine: KvEngine, collected: Collected): Prom
   skipTo(revision + 1, 0);
   const sparseUntil = stored === undefined && cut > FIRST_REVISION ? cut : 0;
   return { index, revision, sparseUntil, gaps };
+}
+
+/** The stored index with its revision, or else an empty one. */
+export async function startIndex(
+  engine: KvEngine,
+  collected: Collected,
+): Promise<{ readonly index: KeyIndex; readonly cut: number; readonly revision?: number }> {
+  const counter = (key: Uint8Array): number => {
+    const value = collected.meta.get(bytesId(key));
+    return value === undefined ? FIRST_REVISION : decodeMetaCounter(engine.location, key, value);
+  };
+  const compactDone = counter(META_KEYS.compactDone);
+  const cut = cutOf({ compactDone, baseRevision: counter(META_KEYS.baseRevision) });
+  return { cut, ...((await loadIndex(engine, collected, cut)) ?? { index: new KeyIndex() }) };
+}
+
+/** Adds the readable changes of a range to an index. */
+export async function addChanges(
+  engine: KvEngine,
+  index: KeyIndex,
+  bounds: EngineRange,
+): Promise<void> {
+  for await (const { key, value } of recordsOf(engine, bounds)) {
+    addChange(index, decodeChange(engine.location, key, value), key.length + value.length);
+  }
 }
 
 /** The live versions of `index` that `engine` lacks, by the {@link bytesId} of their keys. */

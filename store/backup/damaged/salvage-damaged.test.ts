@@ -207,7 +207,7 @@ t.test('a member with keys in a deep table, and changes in level 0', async (t) =
   }, true);
   t.equal(listed(unnamed, 'unlocated').length, KEYS, 'without the index the key is unknown');
   t.same(unnamed.report.lostChanges, [{ firstRevision: 42, lastRevision: 42, countMin: 1 }]);
-  t.match(unnamed.report.losses[0], /^Lost changes of revision 42: at least 1\./);
+  t.match(unnamed.report.losses[0], /^Lost .* revision 42: at least 1\. Their keys cannot be named/);
 
   for (const hasOriginal of [true, false]) {
     const copied = await salvage(async (copy) => {
@@ -273,7 +273,7 @@ t.test('the WAL replaces the tables whose entries it still has', async (t) => {
   }
 });
 
-t.test('the state hash confirms a guess at one lost change, but not at two', async (t) => {
+t.test('the state hash confirms a guess at one lost change', async (t) => {
   const writer = await newMember();
   for (let n = 0; n < 40; n++) await writer.write(put(n, `old ${n}`));
   await writer.write(remove(20, 30));
@@ -295,7 +295,52 @@ t.test('the state hash confirms a guess at one lost change, but not at two', asy
     (await salvageWithout(...revisions)).report.lostChanges.map(Object.values);
   t.same(await lost(42), [[42, 42, 1]], 'a large delete');
   t.same(await lost(7), [[7, 7, 1]], 'a put that the WAL has released');
-  t.same(await lost(43, 44, 45), [[43, 45, 3]]);
+  t.same(await lost(7, 44), [
+    [7, 7, 1],
+    [44, 44, 1],
+  ]);
+  t.same(await lost(43, 44, 45), [], 'the WAL has all three');
+});
+
+t.test('the WAL restores the changes that are lost after the stored index', async (t) => {
+  const writer = await newMember();
+  const txn = (...success: ReturnType<typeof put>[]): CommandBody => {
+    return { kind: 'txn', txn: { compare: [], success, failure: [] } };
+  };
+  const swap = (n: number, revision: number): CommandBody => {
+    const guarded = optimisticPutTxn(keyOf(n), valueOf(`swap ${revision}`), revision as Revision);
+    return { kind: 'txn', txn: guarded };
+  };
+  await writer.write({ kind: 'leaseGrant', leaseId: leaseOf(1), ttlSeconds: 60 });
+  for (let n = 0; n < 40; n++) await writer.write(put(n, `old ${n}`));
+  const released = writer.index - 2;
+  await writer.state.indexStore.store();
+  await writer.write({ kind: 'openSession', token: 1, sessionsMax: 10 });
+  const writeId = { sessionId: writer.index, token: 1, sequence: 1, firstPending: 1 };
+  const once = { ...put(9, 'once'), writeId };
+  // Revisions 42 to 51.
+  await writer.write(put(1, 'same'), put(2, 'leased', leaseOf(1)), put(1, 'same'), once, once);
+  await writer.write(swap(3, 4), swap(3, 5), txn(put(50, 'a'), put(51, 'b')), remove(20, 30));
+  await writer.write({ kind: 'leaseRevoke', leaseId: leaseOf(1) }, swap(3, 46), put(60, 'c'));
+  // Revision 52, after a put that has failed for a reason that the WAL does not show.
+  await writer.write(put(61, 'no lease', leaseOf(2)), put(62, 'd'), put(63, 'e'));
+  await writer.merge();
+  const member = await writer.stop(released);
+  const lost = async (...revisions: number[]): Promise<unknown> => {
+    const copy = new MemberCopy(writer.root);
+    const database = new Level<Uint8Array>(copy.level, { keyEncoding: 'view' });
+    for (const main of revisions) {
+      await database.del(changeKey(main, { 47: 1, 48: 9 }[main] ?? 0));
+    }
+    await database.close();
+    const salvaged = await copy.salvage();
+    t.same(unreported(member, salvaged), []);
+    return salvaged.report.isComplete || salvaged.report.lostChanges.map(Object.values);
+  };
+  t.equal(await lost(42, 43, 44, 45, 46, 47, 48, 49, 50, 51), true);
+  t.equal(await lost(45, 46, 50), true, 'in two gaps, after a put that occurs twice');
+  t.equal(await lost(47, 49), true, 'a part of a revision, and the end of a lease');
+  t.same(await lost(52, 53), [[52, 53, 2]], 'a wrong guess is not used');
 });
 
 t.test('a damaged state stores its index when it closes', async (t) => {

@@ -240,6 +240,7 @@ function describeChanges({ firstRevision, lastRevision, countMin }: LostChanges)
       : `revisions ${firstRevision} to ${lastRevision}`;
   return (
     `Lost changes of ${revisions}: ${countMin > 0 ? `at least ${countMin}` : 'an unknown number'}. ` +
+    'Their keys cannot be named: no readable index has them, and the WAL does not restore them. ' +
     `A saved key with a revision above ${lastRevision} was written after them.`
   );
 }

@@ -15,7 +15,7 @@ export interface BatchTools {
   /** Knows the batch's own records too. */
   readonly records: RecordReader;
   readonly tuning: StoreTuning;
-  readonly budget: TurnBudget;
+  readonly budget: Pick<TurnBudget, 'isDueAfter' | 'pause'>;
 }
 
 /** What passing a key costs, in bytes of values. */
