@@ -2,7 +2,7 @@
  * Converts a state of layout 1 to 4 when it is first opened (S60):
  *
  * 1. Read and verify all of it, and check that the disk and the memory suffice.
- * 2. Write it into a new engine, and open that as a start would.
+ * 2. Write it into a new engine, open that as a start would, and check that it is not full.
  * 3. Switch to the new engine, and drop the old one.
  *
  * The old engine is only read. So a crash leaves either it or the whole new one.
@@ -21,9 +21,9 @@ import {
   RecordWriter,
   TABLE_NAMESPACES,
 } from '../mvcc';
-import { BulkWriter, checkOwner, openState, writeFirstIndex } from '../state';
+import { BulkWriter, checkOwner, heldBytesOf, openState, writeFirstIndex } from '../state';
 import type { StoreTuning } from '../tuning';
-import { Needs } from './needs';
+import { checkCapacity, Needs } from './needs';
 import { OLD_NAMESPACE } from './records';
 import { StateWriter } from './state-writer';
 import { hasLegacyLayout, readStoredState, type StoredState } from './stored-state';
@@ -38,6 +38,8 @@ export interface ConversionOptions {
   readonly faults?: FaultPoint | undefined;
   /** See `MemoryBudget`. Default: no limit. */
   readonly indexBytes?: number | undefined;
+  /** Default: no limit. */
+  readonly quotaBytes?: number | undefined;
   /** Fail with {@link OLD_FORMAT} instead of converting. */
   readonly keepsOldFormat?: boolean | undefined;
   /** How the active engine is opened. */
@@ -111,9 +113,13 @@ async function convert(
     await copy(old, state, writer, recordsOf(old, 'writing', needs.readBytes, options), options);
     await options.faults?.('convertBeforeCheck');
     // This rebuilds the state hash from the new records, and follows the journal.
-    const { index, applied, compactDone } = await openState(engine, clusterId, [], tuning);
+    const { index, applied, compactDone, alarms } = await openState(engine, clusterId, [], tuning);
     await writeFirstIndex(indexWriter, index, { revision: applied.revision, compactDone }, tuning);
     await indexWriter.finish(() => undefined);
+    const fileBytes = await engine.sizeBytes();
+    const usedBytes = index.liveBytes + index.history.bytesFrom(applied.compactRevision);
+    const density = Math.min(1, fileBytes / (heldBytesOf(index) + 1));
+    checkCapacity(old, { index, usedBytes, fileBytes, density, alarms }, options);
     return engine;
   } catch (error) {
     await Promise.all([writer.bulk.idle(), indexWriter.idle()]);

@@ -1,15 +1,17 @@
-/** Finds out before a conversion whether the disk and the memory suffice. */
+/** Finds out whether the disk, the memory and the quota suffice for a converted state. */
+import { hasAlarm, type Alarms } from '../alarm';
 import type { EngineEntry, KvEngine } from '../engine';
 import { storeError, type StoreError } from '../errors';
 import { memoryBudget } from '../memory-budget';
-import type { StoredChange } from '../mvcc';
+import { HISTORY_ENTRY_BYTES, type StoredChange } from '../mvcc';
+import { Fill, ROOM, type Capacity, type Sizes } from '../state';
 import { OLD_NAMESPACE } from './records';
 
 const MIB = 1024 * 1024;
 /** What a record has beside its key and value. */
 const RECORD_BYTES = 32;
-/** What the index needs for a version, beside its key. */
-const VERSION_BYTES = 64;
+/** What the index needs for a key, beside its name. */
+const KEY_BYTES = 64;
 /** A scan keeps the tables that are merged meanwhile, and another order may compress worse. */
 const SIZE_FACTOR = 2.5;
 /** The memory that a refusal asks for is a multiple of this. */
@@ -21,12 +23,16 @@ export class Needs {
   /** The old records, uncompressed. */
   readBytes = 0;
   #writtenBytes = 0;
+  /** An estimate, which keeps the conversion itself within the memory. */
   #indexBytes = 0;
+  #keys = 0;
 
   add({ key, value }: EngineEntry, change: StoredChange | undefined): void {
     const bytes = key.length + value.length;
     this.readBytes += bytes;
-    if (change?.kind === 'put') this.#indexBytes += change.keyValue.key.length + VERSION_BYTES;
+    if (key[0] === OLD_NAMESPACE.history) this.#indexBytes += change ? HISTORY_ENTRY_BYTES : 0;
+    else if (change?.kind === 'put') this.#addKey(change.keyValue.key);
+    else if (change?.kind === 'delete') this.#addKey(change.key);
     const isCopied = (key[0] as number) > OLD_NAMESPACE.leaseKey;
     if (change !== undefined || isCopied) this.#writtenBytes += bytes + RECORD_BYTES;
   }
@@ -34,11 +40,8 @@ export class Needs {
   /** Throws unless the new state fits into `spareBytes`, and its index into `indexBytesMax`. */
   async check(old: KvEngine, spareBytes = Infinity, indexBytesMax = Infinity): Promise<void> {
     if (this.#indexBytes > indexBytesMax) {
-      const limit = mebibytes(memoryFor(this.#indexBytes));
-      const problem =
-        `the index of its keys needs ${mebibytes(this.#indexBytes)} of memory, and may use ` +
-        `${mebibytes(indexBytesMax)}. Run it with ${limit} of memory`;
-      throw refusal(old, problem);
+      const indexBytes = this.#indexBytes + HISTORY_ENTRY_BYTES * this.#keys;
+      throw refusal(old, lackOfMemory(indexBytes, indexBytesMax));
     }
     const compression = Math.min(1, (await old.sizeBytes()) / Math.max(1, this.readBytes));
     const neededBytes = SIZE_FACTOR * compression * this.#writtenBytes;
@@ -49,6 +52,42 @@ export class Needs {
       `the member's reserve. Free ${mebibytes(missingBytes)} more`;
     throw refusal(old, problem);
   }
+
+  #addKey(key: Uint8Array): void {
+    this.#indexBytes += key.length + KEY_BYTES;
+    this.#keys += 1;
+  }
+}
+
+/**
+ * Throws if the converted state would raise an alarm that no compaction clears. That would make the
+ * whole cluster reject writes, with no way back. A store that is full already may stay so.
+ */
+export function checkCapacity(
+  old: KvEngine,
+  { alarms, ...sizes }: Sizes & { readonly alarms: Alarms },
+  capacity: { readonly [Name in keyof Capacity]?: number | undefined },
+): void {
+  const { quotaBytes = Infinity, indexBytes = Infinity } = capacity;
+  if (hasAlarm(alarms, 'noSpace')) return;
+  const fill = new Fill(sizes, { quotaBytes, indexBytes });
+  if (!fill.exceeds(1) || fill.revisionClearing() !== undefined) return;
+  const neededBytes = Math.ceil(fill.dataBytes / ROOM);
+  const problems = [
+    fill.indexBytes > indexBytes && lackOfMemory(fill.indexBytes, indexBytes),
+    fill.dataBytes > quotaBytes &&
+      `its data would take ${fill.dataBytes} bytes of a quota of ${quotaBytes}. Raise the quota ` +
+        `to ${neededBytes} bytes`,
+  ];
+  throw refusal(old, problems.filter((each) => each !== false).join(', and '));
+}
+
+function lackOfMemory(indexBytes: number, indexBytesMax: number): string {
+  const limit = mebibytes(memoryFor(indexBytes / ROOM));
+  return (
+    `the index of its keys needs ${mebibytes(indexBytes)} of memory, and may use ` +
+    `${mebibytes(indexBytesMax)}. Run it with ${limit} of memory`
+  );
 }
 
 function memoryFor(indexBytes: number): number {

@@ -26,7 +26,7 @@ import { MemberAdmission } from './membership/peer-admission';
 import { writePeerRuns } from './membership/peer-runs-file';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { Opened, Parts } from './parts';
-import type { ReplicaOptions } from './replica-options';
+import { QUOTA_BYTES, type ReplicaOptions } from './replica-options';
 import { isSoleVoter } from './replica-state';
 import { figuresOf } from './replica-figures';
 import { memberStatus, transferLeadership } from './replica-status';
@@ -40,8 +40,6 @@ import { Withdrawals } from './withdrawal/withdrawals';
 import { LoadMonitor } from '../load/load-monitor';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
-/** The default quota, which is etcd's. */
-export const QUOTA_BYTES = 2 * 1024 ** 3;
 
 /** Peers reject a hello that names another. Entries are the same in all layouts (S60). */
 export const HELLO_SCHEMA = 1;

@@ -20,6 +20,9 @@ import type { StoreTuning } from '../tuning';
 import type { OriginOf } from '../wire';
 import type { LeaseJournal } from './leases/lease-journal';
 
+/** The default quota, which is etcd's. */
+export const QUOTA_BYTES = 2 * 1024 ** 3;
+
 /** A member of the cluster, this one included. */
 export interface ReplicaPeer {
   readonly memberId: string;

@@ -17,7 +17,7 @@ import { hasLegacyLayout, LegacySnapshotCheck, upgradeSnapshot } from '../../../
 import { OLD_NAMESPACE } from '../../../store/legacy/records';
 import { META_KEYS, NAMESPACE, putDamaged, putInstalled } from '../../../store/mvcc';
 import { putMetaCounter, RecordWriter, type RecordSink } from '../../../store/mvcc';
-import { SnapshotCheck } from '../../../store/state';
+import { indexBytesOf, SnapshotCheck } from '../../../store/state';
 import { Bench, CONF } from '../../../store/state/test-support';
 import { DEFAULT_TUNING, tuningWith } from '../../../store/tuning';
 import { unpack } from '../frozen/archive';
@@ -168,6 +168,23 @@ t.test('without enough space or memory it changes nothing, and says how much', a
   freeBytes += 3 * 2 ** 20;
   t.notOk(await withEngines((engines) => convert(engines).then(hasLegacyLayout)));
   t.strictSame((await disk.list('state')).toSorted(), ['2', 'CURRENT-STATE']);
+});
+
+t.test('a state that would be full for good stays, and names what it needs', async (t) => {
+  const { store } = await Bench.open(await convert(await enginesWith(records)) as MemoryEngine);
+  const { index } = store;
+  const quotaBytes = index.liveBytes;
+  const engines = await enginesWith(records);
+  const asked = Math.ceil(store.usedBytes() / 0.9);
+  await t.rejects(convert(engines, { quotaBytes }), {
+    code: 'STORE_NO_SPACE',
+    message: RegExp(`of a quota of ${quotaBytes}. Raise the quota to ${asked} bytes.* Nothing was`),
+  });
+  await expectUnchanged(engines);
+  t.ok(store.usedBytes() > quotaBytes / 0.9);
+  await t.resolves(convert(engines, { quotaBytes: quotaBytes / 0.89 }), 'a compaction helps');
+  await t.resolves(convert(await enginesWith(records), { quotaBytes: store.usedBytes() }));
+  t.comment(indexBytesOf(index), index.keys, index.history.length, index.liveBytes, store.usedBytes());
 });
 
 t.test('the records that describe the member survive, and the check is done', async (t) => {

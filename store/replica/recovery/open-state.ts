@@ -6,7 +6,7 @@ import { openCurrentLayout } from '../../legacy';
 import { corrupt, META_KEYS } from '../../mvcc';
 import { tuningWith } from '../../tuning';
 import type { Parts } from '../parts';
-import type { ReplicaOptions } from '../replica-options';
+import { QUOTA_BYTES, type ReplicaOptions } from '../replica-options';
 import { ReplicaState } from '../replica-state';
 import { hasPeers, isRebuildable, logOf, rebuildState } from './state-rebuild';
 import { countStart, forgetStarts } from './unproven-starts';
@@ -94,6 +94,7 @@ function openEngine(options: ReplicaOptions, isSuspect: boolean): Promise<KvEngi
     clusterId: config.clusterId,
     tuning: tuningWith(config.tuning),
     indexBytes: config.memory?.indexBytes,
+    quotaBytes: config.quotaBytes ?? QUOTA_BYTES,
     keepsOldFormat: config.keepsOldFormat,
     open: { isSuspect, isOnlyCopy: !hasPeers(config) },
     onBegin: () => options.onStartStep?.('converting the state'),
