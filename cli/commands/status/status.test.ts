@@ -102,7 +102,7 @@ t.test('members with the same format share a line (S60)', (t) => {
   ];
   t.strictSame(formatLines(rows), [
     'Format of r1, r3: 2, held; opens with keelson 0.3.0 or newer',
-    'Format of r2: 2, not held; opens with keelson 0.3.0 or newer',
+    'Format of r2: 2; opens with keelson 0.3.0 or newer',
   ]);
   t.end();
 });

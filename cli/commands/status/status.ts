@@ -140,8 +140,9 @@ export function formatLines(
   return groupedLines('Format', rows, ({ format }) => format && describeFormat(format));
 }
 
+/** Only a member of 0.9.0 can hold its format. */
 function describeFormat({ version, isHeld, oldestRelease }: MemberFormat): string {
-  return `${version}, ${isHeld ? 'held' : 'not held'}; opens with keelson ${oldestRelease} or newer`;
+  return `${version}${isHeld ? ', held' : ''}; opens with keelson ${oldestRelease} or newer`;
 }
 
 /** How far back `keelson undelete` reaches, on the member that it would ask: one with a leader. */

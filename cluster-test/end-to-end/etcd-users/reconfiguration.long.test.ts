@@ -170,7 +170,7 @@ t.test(
     for (const flags of [[`--data-dir=${members[0]!.dataDir}`], byUrls]) {
       const status = await output(process.execPath, [KEELSON, 'status', ...flags]);
       t.strictSame(status.match(/leader|follower/g)?.sort(), ['follower', 'follower', 'leader']);
-      t.match(status, /Format of m\d, m\d, m\d: 5, not held/);
+      t.match(status, /Format of m\d, m\d, m\d: 5; opens/);
     }
   },
 );

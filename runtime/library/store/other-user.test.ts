@@ -77,7 +77,7 @@ t.test('commands take a shared or a closed directory', async (t) => {
   t.equal(await keelson('kv', 'get', 'key', flag), 'open\n');
   await store.close();
   t.equal(await keelson('kv', 'put', 'key', 'closed', flag), 'revision 3\n');
-  t.match(await keelson('status', flag), /local +leader[^]*Format of local: 5,/);
+  t.match(await keelson('status', flag), /local +leader[^]*Format of local: 5;/);
   t.match(await keelson('snapshot', 'save', file, flag), /revision 3, 1 keys/);
 });
 
