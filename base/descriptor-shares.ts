@@ -3,8 +3,6 @@ import { isError } from './is-error';
 
 /** Each share is a number of descriptors. */
 export interface DescriptorShares {
-  /** A member's tables that stay open for their check, or an API server's outbound connections. */
-  readonly working: number;
   /** The size of LevelDB's table cache. */
   readonly cachedTables: number;
   /** Connections beyond the clients' share that may yet turn out to be a peer or a health check. */
@@ -15,6 +13,7 @@ export interface DescriptorShares {
   readonly clients: number;
 }
 
+/** For an API server's outbound connections, or the files of a program that embeds keelson. */
 const WORKING_MAX = 4_096;
 /** For `undecided`, `peers`, and half for dials and files: the WAL, snapshots, LevelDB's logs. */
 const ESSENTIAL_MAX = 160;
@@ -23,14 +22,13 @@ const MAPPED_TABLES = 1_000;
 /** Below this limit, the caches of both databases are kept within what LevelDB maps. */
 const FULL_CACHE_LIMIT_MIN = 16_384;
 
-/** The shares of a limit, which may be `Infinity`. */
-export function descriptorShares(limit: number): DescriptorShares {
-  const working = Math.min(WORKING_MAX, Math.floor(limit / 4));
+/** The shares of a limit, which may be `Infinity`. A process that is only a member opens little. */
+export function descriptorShares(limit: number, { isOnlyMember = false } = {}): DescriptorShares {
+  const working = isOnlyMember ? 0 : Math.min(WORKING_MAX, Math.floor(limit / 4));
   const essential = Math.min(ESSENTIAL_MAX, Math.floor(limit / 4));
   const cachedTables = limit < FULL_CACHE_LIMIT_MIN ? MAPPED_TABLES / 2 : MAPPED_TABLES;
   const unmapped = 2 * cachedTables - MAPPED_TABLES;
   return {
-    working,
     cachedTables,
     undecided: Math.ceil(essential * 0.2),
     peers: Math.ceil(essential * 0.3),

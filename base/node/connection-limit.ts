@@ -37,6 +37,8 @@ export interface ConnectionLimitOptions {
   readonly logger: Pick<Logger, 'warn'>;
   /** Overrides the process's limit on open files. */
   readonly openFilesLimit?: number;
+  /** The process runs a member and nothing else, so clients get a larger share. */
+  readonly isOnlyMember?: boolean;
 }
 
 /** The limit of all listeners of a member, an API server or a supervisor. */
@@ -70,7 +72,7 @@ export class ConnectionLimit {
     const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
-      const shares = descriptorShares(this.#currentLimit());
+      const shares = descriptorShares(this.#currentLimit(), this.#options);
       const isAdmitted =
         descriptorOf(socket) < Math.max(0, shares.clients) ||
         (!isOpaque && this.#reserve(socket, shares));

@@ -116,7 +116,7 @@ async function identifyIfEmpty(
     otherFiles: 'rejected',
     backupDir,
   };
-  const connections = new ConnectionLimit(context);
+  const connections = new ConnectionLimit({ ...context, isOnlyMember: true });
   const held = holdDirectory(directory);
   try {
     await withMetricsPorts({ plain: options.metricsListen, ports, connections }, () =>

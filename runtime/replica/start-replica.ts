@@ -130,7 +130,7 @@ async function assemble(
   const backups = new BackupReport({ isMetricsOnly: isEtcdMember });
   const { pki } = dataPaths(options.dataDir);
   const web = backups.extendWeb(withLoadedFiles(etcd, () => certificates.loadedFrom(pki)));
-  const connections = new ConnectionLimit(context);
+  const connections = new ConnectionLimit({ ...context, isOnlyMember: true });
   const ports = openPorts(options, membership, {
     ...context,
     certificates,

@@ -10,15 +10,15 @@ const WATCH = '{"create_request":{"key":"eA=="}}';
 const REQUEST = `POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${WATCH.length}\r\n\r\n${WATCH}`;
 
 /** Opens watches one by one until the limit would be passed. Resolves with their statuses. */
-async function crowd({ address }: LimitedMember, sockets: Socket[]): Promise<ReadonlySet<string>> {
-  const statuses = new Set<string>();
+async function crowd({ address }: LimitedMember, sockets: Socket[]): Promise<readonly string[]> {
+  const statuses: string[] = [];
   for (let i = 0; i < OPEN_FILES; i++) {
     const socket = connect(parseAddress(address) as HostPort);
     sockets.push(socket);
     const first = await new Promise((resolve) =>
       socket.on('data', resolve).on('error', resolve).write(REQUEST),
     );
-    statuses.add(String(first).split(' ')[1] ?? '');
+    statuses.push(String(first).split(' ')[1] ?? '');
   }
   return statuses;
 }
@@ -31,7 +31,9 @@ t.test('crowded members write, flush, take a peer back and report their health',
   t.teardown(disperse);
   await last.program.kill('SIGTERM');
   for (const member of members.slice(0, 2)) {
-    t.same([...(await crowd(member, sockets))], ['200', '503']);
+    const statuses = await crowd(member, sockets);
+    t.same([...new Set(statuses)], ['200', '503']);
+    t.ok(statuses.indexOf('503') > OPEN_FILES / 2, `${statuses.indexOf('503')} clients are served`);
     for (let i = 0; i < OPEN_FILES; i++) {
       sockets.push(connect(parseAddress(member.address) as HostPort).on('error', () => undefined));
     }

@@ -93,7 +93,7 @@ async function startWithoutData(
   const listed = etcdIdentityOf(bootstrap);
   // A start that cannot listen must leave no data, which would override corrected settings.
   await tryListening({ network });
-  const connections = new ConnectionLimit(context);
+  const connections = new ConnectionLimit({ ...context, isOnlyMember: true });
   const metrics = { plain: undefined, ports: ownPorts, connections };
   await tryMetricsPorts(metrics);
   // A volume may have been mounted during that wait.
