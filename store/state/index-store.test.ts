@@ -287,14 +287,30 @@ t.test('a stop stores the index if that shortens the next start', async (t) => {
 });
 
 t.test('a stop after a failed scrub keeps the names of lost keys for a salvage', async (t) => {
-  const { store, engine } = await filled({ tuning: tuningOf({ stopBytesMin: 1e6 }) });
-  engine.corrupt(changeKey(3, 0), undefined);
-  await t.rejects(
-    store.checks.scrub(() => Promise.resolve()),
-    { code: 'STORE_CORRUPT' },
-  );
+  const storedAfter = async (isStored: boolean, ...lost: Uint8Array[]): Promise<unknown> => {
+    const bench = await filled({ tuning: tuningOf({ stopBytesMin: isStored ? 0 : 1e6 }) });
+    const { store, engine } = bench;
+    if (isStored) await store.indexStore.store();
+    await bench.apply(putAll(9), putAll(8));
+    for (const key of lost) engine.corrupt(key, undefined);
+    const scrub = store.checks.scrub(() => Promise.resolve());
+    await t.rejects(scrub, { code: 'STORE_CORRUPT' });
+    await store.close();
+    return storedIn(engine)?.revision;
+  };
+  const old = changeKey(3, 9);
+  t.equal(await storedAfter(false, old), 5);
+  t.equal(await storedAfter(true, old), 3, 'it writes nothing if the stored index has them');
+  t.equal(await storedAfter(true, changeKey(4, 8)), 5);
+  t.equal(await storedAfter(true, changeKey(5, 7)), 5);
+  t.equal(await storedAfter(true, old, indexPartKey(1, 0)), 5);
+});
+
+t.test('a stop removes the parts that an unfinished copy has left', async (t) => {
+  const { store, engine } = await filled();
+  engine.corrupt(indexPartKey(1, 999), Uint8Array.of(0));
   await store.close();
-  t.equal(storedIn(engine)?.revision, 3);
+  t.equal(await partsIn(engine), storedIn(engine)?.parts);
 });
 
 t.test('an index that is ahead of a failed batch is never stored', async (t) => {

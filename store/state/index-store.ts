@@ -14,7 +14,7 @@ import type { StoreTuning } from '../tuning';
 import type { ChoreQueue } from './chore-queue';
 import type { Flusher } from './flusher';
 import { IndexCopy, rebuildBytes, shortensStart } from './index-copy';
-import type { OpenedIndex } from './open-index';
+import { isIndexLoadable, type OpenedIndex } from './open-index';
 
 /** The parts of a state that it works on. */
 export interface IndexStoreOptions {
@@ -128,14 +128,18 @@ export class IndexStore {
 
   /**
    * Called once the state is closed. Stores the index, if that shortens the next start. That of a
-   * damaged state is always tried, since it lets a salvage name the keys of lost records.
+   * damaged state is stored only if a salvage needs it to name the keys of lost records, since its
+   * writes can make LevelDB merge the damaged table.
    */
   async last(isDamaged: boolean): Promise<void> {
-    const { isOn, tuning, engine } = this.#options;
+    const { isOn, tuning, engine, applied } = this.#options;
     await this.idle();
     if (!isOn || engine.damage !== undefined) return;
-    if (isDamaged) await this.#store(true).catch(unlessCorruption);
-    else if (shortensStart(this.#index, this.#replayedBytes, tuning)) await this.#store(true);
+    if (!isDamaged) {
+      if (shortensStart(this.#index, this.#replayedBytes, tuning)) await this.#store(true);
+    } else if (!(await isIndexLoadable(engine, this.#stored, applied().revision))) {
+      await this.#store(true).catch(unlessCorruption);
+    }
   }
 
   /** Resolves when no write is running. Never rejects. */
@@ -155,7 +159,7 @@ export class IndexStore {
     const isCanceled = (): boolean => isErasing() || (isClosed() && !isLast);
     if (isCanceled()) return;
     // A damaged engine may reject the scan. No start reads a stray part.
-    await this.#removeStrays().catch(unlessCorruption);
+    await this.#removeStrays(isLast).catch(unlessCorruption);
     if (!(await this.#hasRoom())) {
       this.#postponedBytes = this.#replayedBytes + tuning.storedIndex.replayedBytesMin;
       return;
@@ -203,7 +207,7 @@ export class IndexStore {
   }
 
   /** Removes what an attempt has left that was cut short, or what a start could not load. */
-  async #removeStrays(): Promise<void> {
+  async #removeStrays(isLast = false): Promise<void> {
     const { engine, serial, isClosed } = this.#options;
     const stored = this.#stored;
     const all = namespaceBounds(NAMESPACE.index);
@@ -214,7 +218,8 @@ export class IndexStore {
       for (const { key } of chunk) batch.delete(copyBytes(key));
     }
     // A state that has closed meanwhile may have a successor on this engine.
-    if (batch.length > 0) await serial.run(() => (isClosed() ? undefined : batch.write()));
+    if (batch.length === 0) return;
+    await serial.run(() => (isClosed() && !isLast ? undefined : batch.write()));
   }
 }
 

@@ -4,7 +4,7 @@ import { mark } from '../../base/mark';
 import { chunksOf, type KvEngine } from '../engine';
 import { isCorruption } from '../errors';
 import { changeBounds, decodeChange, decodeIndexPart, decodeIndexRecord } from '../mvcc';
-import { indexPartKey, KeyIndex, META_KEYS, Replay } from '../mvcc';
+import { ChangeSequence, checkedBody, indexPartKey, KeyIndex, META_KEYS, Replay } from '../mvcc';
 import type { HistoryStart, IndexItems, IndexRecord } from '../mvcc';
 import type { StoreTuning } from '../tuning';
 
@@ -47,6 +47,34 @@ export async function openIndex(
   }
   replay.end(state.revision);
   return { index, stored: loaded?.stored, replayedBytes };
+}
+
+/** Whether a stored index, and each change from there through `revision`, can be read. */
+export async function isIndexLoadable(
+  engine: KvEngine,
+  stored: IndexRecord | undefined,
+  revision: number,
+): Promise<boolean> {
+  if (stored === undefined) return false;
+  const { location } = engine;
+  try {
+    // The engine rejects a scan of the parts if any change is damaged.
+    for (let part = 0; part < stored.parts; part++) {
+      const key = indexPartKey(stored.generation, part);
+      const [value] = await engine.getMany([key]);
+      if (value === undefined) return false;
+      checkedBody(location, key, value);
+    }
+    const sequence = new ChangeSequence(location, stored.revision + 1);
+    for await (const chunk of chunksOf(engine.iterate(changeBounds(stored.revision + 1)))) {
+      for (const { key, value } of chunk) sequence.add(decodeChange(location, key, value));
+    }
+    sequence.end(revision);
+    return true;
+  } catch (error) {
+    if (!isCorruption(error)) throw error;
+    return false;
+  }
 }
 
 async function load(
