@@ -316,16 +316,15 @@ t.test('it gives way to a disk that fills, and has its space reclaimed', async (
     const space = { spareBytes: () => Promise.resolve(bytes), jobsBytes: 0 };
     Object.assign(cluster.members[0]!.engines.current, { space });
   };
+  // LevelDB keeps what was removed until a pass.
+  cluster.members[0]!.engines.current.sizeBytes = () => Promise.resolve(2_400_000);
   leaveFree(2 ** 28 + 6_000_000);
   await wait(3_000);
   t.ok(await has('a', revision));
+  t.same(passes(), []);
   leaveFree(2 ** 28 + 4_000_000);
   await wait(5_000);
   t.notOk(await has('a', revision));
-  // LevelDB keeps what was removed until a pass.
-  cluster.members[0]!.engines.current.sizeBytes = () => Promise.resolve(2_400_000);
-  leaveFree(2 ** 28 - 1);
-  await wait(3_000);
   t.same(
     passes().map(({ args: [mode, options] }) => [mode, options?.isForced]),
     [['reclaim', false]],

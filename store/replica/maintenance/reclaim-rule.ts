@@ -13,6 +13,8 @@ export interface Waste extends Sizes {
   readonly isDiskTight: boolean;
 }
 
+/** The share of the disk's spare space beyond a reserve that compacted history may take. */
+export const FREE_SHARE = 0.25;
 /** On a tight disk, a pass is worth it for this share of what remains, and in smaller files. */
 const TIGHT_SHARE = 0.25;
 const TIGHT_BYTES_MIN = 2 * 1024 * 1024;
@@ -22,6 +24,15 @@ export function threatensQuota(waste: Waste, quotaBytes: number, limitBytes: num
   const { usedBytes, fileBytes, density, deadBytesMax } = waste;
   const mayShrink = deadBytesMax === Infinity || (deadBytesMax > 0 && density < INCOMPRESSIBLE);
   return mayShrink && usedBytes > limitBytes && fileBytes > ROOM * quotaBytes;
+}
+
+/**
+ * Whether the disk needs the space of removed records. They may take as much of it as retained
+ * history may, so what that gives up is freed.
+ */
+export function isTight(sizes: Sizes, spareBytes: number, tuning: StoreTuning): boolean {
+  const wasteBytes = Math.max(0, sizes.fileBytes - sizes.density * heldBytesOf(sizes.index));
+  return wasteBytes > FREE_SHARE * (spareBytes - tuning.retained.reserveBytes);
 }
 
 /** Whether a pass would free enough for its work. New data must not be taken for waste. */

@@ -6,6 +6,7 @@ import { FILLED, type StateStore } from '../../state';
 import { revisionBy } from '../../timeline';
 import type { ServedState } from '../replica-state';
 import type { FillMeter } from './fill-meter';
+import { FREE_SHARE } from './reclaim-rule';
 import type { Job } from './scheduler';
 
 /** The limits and dependencies of a {@link ReleaseJob}. */
@@ -22,8 +23,6 @@ export interface ReleaseJobOptions {
 }
 
 const QUOTA_SHARE = 0.25;
-/** The share of the disk's spare space beyond a reserve. */
-const FREE_SHARE = 0.25;
 const LOG_EVERY_MS = 60 * 60_000;
 
 /** Each step also ends a period of the timeline. */

@@ -14,7 +14,7 @@ import type { ServedState } from '../replica-state';
 import type { AlarmKeeper } from './alarm-keeper';
 import { ErasureJob, type ErasureOptions } from './erasure-job';
 import type { FillMeter } from './fill-meter';
-import { isWasteful, threatensQuota } from './reclaim-rule';
+import { isTight, isWasteful, threatensQuota } from './reclaim-rule';
 import type { Job, Jobs, StepControl } from './scheduler';
 
 /** The quota and dependencies of a {@link SpaceKeeper}. */
@@ -77,10 +77,10 @@ export class SpaceKeeper {
     const { memberId, state, alarms, meter } = this.#options;
     const { reclaimer, removal, tuning } = state.current;
     const isReclaimed = this.#pass === 'ended';
-    // A pass needs room itself, so it does not wait until the disk is short of `spareBytes`.
-    const isDiskTight = (await reclaimer.lastingSpareBytes()) < tuning.retained.reserveBytes;
+    const spareBytes = await reclaimer.lastingSpareBytes();
     const fill = await meter.measure();
     if (signal.aborted || fill === undefined) return;
+    const isDiskTight = isTight(fill.sizes, spareBytes, tuning);
     const isUp = hasAlarm(alarms.alarms, 'noSpace', memberId);
     const isFull = fill.exceeds(isUp ? ROOM : 1);
     removal.isUrgent = fill.exceeds(FILLED);
