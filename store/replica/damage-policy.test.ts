@@ -70,6 +70,18 @@ interface Finder {
   readonly meet: (world: World) => Promise<unknown>;
 }
 
+function failOnce(engine: KvEngine): KvEngine['sizeBytes'] {
+  const sizeBytes = engine.sizeBytes.bind(engine);
+  let calls = 0;
+  return () => (calls++ === 0 ? fail() : sizeBytes());
+}
+
+function watchDeletion({ engine, own, kv, run }: World): Promise<unknown> {
+  own.openWatch(KEYS, 0 as Revision, { offer: () => true, end: () => undefined });
+  failReads(engine);
+  return run(kv.txn(DELETION));
+}
+
 const LARGE_DELETE = { tuning: { batchLimits: { keysMax: 4, bytesMax: 1_000_000 } } };
 const FINDERS: Record<string, Finder> = {
   'a reclaim': {
@@ -92,6 +104,23 @@ const FINDERS: Record<string, Finder> = {
       return cluster.simulator.runFor(10);
     },
   },
+  'the measure of the size': {
+    meet: ({ engine }) => Promise.resolve((engine.sizeBytes = failOnce(engine))),
+  },
+  'the scrub': {
+    meet: ({ cluster, engine }) => {
+      failReads(engine);
+      return cluster.simulator.runFor(10_000);
+    },
+  },
+  'a backup': {
+    meet: ({ engine, own, run }) => {
+      failReads(engine);
+      return run(own.openSnapshot({ serializable: true }).then((reading) => reading.next()));
+    },
+  },
+  'a watch of a delete': { meet: watchDeletion },
+  'a watch of a large delete': { config: LARGE_DELETE, meet: watchDeletion },
   "a client's read": {
     meet: ({ engine, own, run }) => {
       failReads(engine);
@@ -168,9 +197,12 @@ t.test('a single member starts with a damaged key, and expires no lease (S7)', a
   await put('leased', leaseId);
   await cluster.stop(member);
   member.engines.current.corrupt(changeKey(13, 0), utf8('damaged'));
+  const open = member.engines.open.bind(member.engines);
+  // A start finds the bad block when it verifies the tables.
+  member.engines.open = async () => Object.assign(await open(), { damage: DAMAGE });
   await cluster.start(member);
-  t.match(await run(kv.get(utf8('leased'))), CORRUPT);
   t.match(await put('b'), CORRUPT, 'it acknowledges no write');
+  t.match(await run(kv.get(utf8('leased'), { serializable: true })), CORRUPT);
   await cluster.simulator.runFor(20_000);
   t.same([cluster.failures, member.replica!.figures().keys], [[], 12]);
   t.match(await run(kv.get(utf8('a'), { serializable: true })), { keyValue: { version: 1 } });
