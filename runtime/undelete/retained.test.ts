@@ -12,11 +12,14 @@ import { ReleaseJob } from '../../store/replica/maintenance/release-job';
 import { Reclaimer } from '../../store/state/reclaimer';
 import { ALL, at, put, remove } from '../../store/state/test-support';
 import { SimReplicas, type SimMember } from '../../store/test-support/sim-replicas';
+import { DEFAULT_TUNING } from '../../store/tuning';
 import { createKvClient, withLogin } from '../../store/wire';
 import { openRetained, type Retained } from './retained';
 import { revisionBefore, timeOf } from './times';
 
-const KEPT = { undeleteKeptMs: 60_000, historyKeptMs: 0 };
+/** The stored index has whole chunks of history, which the memory engine does not compress. */
+const tuning = { index: { ...DEFAULT_TUNING.index, chunkEntries: 32 } };
+const KEPT = { undeleteKeptMs: 60_000, historyKeptMs: 0, tuning };
 
 async function setUp(t: Test, size: number, config: Partial<ReplicaConfig> = {}) {
   const cluster = new SimReplicas(t.name, size, { ...KEPT, ...config });
@@ -309,15 +312,18 @@ t.test('the old copies of deleted keys do not push their history out', async (t)
 });
 
 t.test('it gives way to a disk that fills, and has its space reclaimed', async (t) => {
-  const { cluster, wait, lose, has } = await setUp(t, 1);
+  const { cluster, wait, write, lose, has } = await setUp(t, 1);
   const passes = t.capture(Reclaimer.prototype, 'pass', () => Promise.resolve(true));
+  await write(put('stays', 'x'.repeat(1_200_000)));
   const revision = await lose('a', 'x'.repeat(1_200_000));
   const leaveFree = (bytes: number) => {
     const space = { spareBytes: () => Promise.resolve(bytes), jobsBytes: 0 };
     Object.assign(cluster.members[0]!.engines.current, { space });
   };
   // LevelDB keeps what was removed until a pass.
-  cluster.members[0]!.engines.current.sizeBytes = () => Promise.resolve(2_400_000);
+  const engine = cluster.members[0]!.engines.current;
+  const fileBytes = await engine.sizeBytes();
+  engine.sizeBytes = () => Promise.resolve(fileBytes);
   leaveFree(2 ** 28 + 6_000_000);
   await wait(3_000);
   t.ok(await has('a', revision));

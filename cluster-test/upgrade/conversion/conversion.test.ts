@@ -14,11 +14,12 @@ import { MemoryEngine, MemoryEngineSet, type EngineEntry } from '../../../store/
 import { OverlayEngineSet, type EngineSet } from '../../../store/engine';
 import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { hasLegacyLayout, LegacySnapshotCheck, upgradeSnapshot } from '../../../store/legacy';
+import { checkCapacity } from '../../../store/legacy/needs';
 import { OLD_NAMESPACE } from '../../../store/legacy/records';
 import { META_KEYS, NAMESPACE, putDamaged, putInstalled } from '../../../store/mvcc';
 import { putMetaCounter, RecordWriter, type RecordSink } from '../../../store/mvcc';
 import { indexBytesOf, SnapshotCheck } from '../../../store/state';
-import { Bench, CONF } from '../../../store/state/test-support';
+import { Bench, CONF, put, times } from '../../../store/state/test-support';
 import { DEFAULT_TUNING, tuningWith } from '../../../store/tuning';
 import { unpack } from '../frozen/archive';
 import { convert, describeState, enginesWith, expectSame, fill, recordsOf } from './states';
@@ -171,20 +172,35 @@ t.test('without enough space or memory it changes nothing, and says how much', a
 });
 
 t.test('a state that would be full for good stays, and names what it needs', async (t) => {
-  const { store } = await Bench.open(await convert(await enginesWith(records)) as MemoryEngine);
+  const withRoom = records.filter(({ key }) => key[0] !== NAMESPACE.alarm);
+  const converted = await enginesWith(records);
+  await convert(converted, { quotaBytes: 1 });
+  t.notOk(hasLegacyLayout(converted.current), 'it is full already');
+  const { store } = await Bench.open(converted.current);
   const { index } = store;
-  const quotaBytes = index.liveBytes;
-  const engines = await enginesWith(records);
-  const asked = Math.ceil(store.usedBytes() / 0.9);
-  await t.rejects(convert(engines, { quotaBytes }), {
+  const quotaBytes = Math.ceil(store.usedBytes() / 0.9);
+  const engines = await enginesWith(withRoom);
+  await t.rejects(convert(engines, { quotaBytes: index.liveBytes }), {
     code: 'STORE_NO_SPACE',
-    message: RegExp(`of a quota of ${quotaBytes}. Raise the quota to ${asked} bytes.* Nothing was`),
+    message: RegExp(`Raise the quota to ${quotaBytes} bytes.* Nothing was changed`),
   });
-  await expectUnchanged(engines);
-  t.ok(store.usedBytes() > quotaBytes / 0.9);
-  await t.resolves(convert(engines, { quotaBytes: quotaBytes / 0.89 }), 'a compaction helps');
-  await t.resolves(convert(await enginesWith(records), { quotaBytes: store.usedBytes() }));
-  t.comment(indexBytesOf(index), index.keys, index.history.length, index.liveBytes, store.usedBytes());
+  await expectUnchanged(engines, withRoom);
+  for (const [capacity, why] of [
+    [{ quotaBytes: store.usedBytes(), indexBytes: indexBytesOf(index) }, 'it just fits'],
+    [{ quotaBytes: index.liveBytes / 0.89 }, 'a compaction will make room'],
+  ] as const) {
+    await t.resolves(convert(await enginesWith(withRoom), capacity), why);
+  }
+});
+
+t.test('the index of a converted state must leave the room for deletes', async (t) => {
+  const bench = await Bench.open();
+  await bench.apply(...times(1_000, (i) => put(`k${i}`, '')));
+  const { index } = bench.store;
+  const sizes = { index, usedBytes: 0, fileBytes: 0, density: 1, alarms: [] };
+  const check = (indexBytes: number): void => checkCapacity(bench.engine, sizes, { indexBytes });
+  t.throws(() => check(index.memoryBytes), /its keys needs 1 MiB of memory.* Run it with 64 MiB/);
+  t.doesNotThrow(() => check(indexBytesOf(index)));
 });
 
 t.test('the records that describe the member survive, and the check is done', async (t) => {

@@ -13,7 +13,13 @@ export interface AppliedWrite {
   readonly command: Command;
 }
 
-const WRITES = new Set<Command['kind']>(['put', 'deleteRange', 'txn', 'leaseRevoke', 'leaseExpire']);
+const WRITES = new Set<Command['kind']>([
+  'put',
+  'deleteRange',
+  'txn',
+  'leaseRevoke',
+  'leaseExpire',
+]);
 
 /** The cursor starts at the oldest write. */
 export class AppliedWrites {

@@ -90,7 +90,11 @@ export async function assessState(
 /** Adds the lost changes that the hash `expected` confirms to the engine and to its index. */
 async function withRecovered(
   engine: KvEngine,
-  found: { readonly collected: Collected; readonly rebuilt: Rebuilt; readonly wal: readonly Entry[] },
+  found: {
+    readonly collected: Collected;
+    readonly rebuilt: Rebuilt;
+    readonly wal: readonly Entry[];
+  },
   expected: Hash128,
 ): Promise<Rebuilt> {
   const { collected, rebuilt, wal } = found;

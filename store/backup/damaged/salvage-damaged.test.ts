@@ -207,7 +207,10 @@ t.test('a member with keys in a deep table, and changes in level 0', async (t) =
   }, true);
   t.equal(listed(unnamed, 'unlocated').length, KEYS, 'without the index the key is unknown');
   t.same(unnamed.report.lostChanges, [{ firstRevision: 42, lastRevision: 42, countMin: 1 }]);
-  t.match(unnamed.report.losses[0], /^Lost .* revision 42: at least 1\. Their keys cannot be named/);
+  t.match(
+    unnamed.report.losses[0],
+    /^Lost .* revision 42: at least 1\. Their keys cannot be named/,
+  );
 
   for (const hasOriginal of [true, false]) {
     const copied = await salvage(async (copy) => {

@@ -158,7 +158,7 @@ t.test('single deletes do not fill a store that is nearly full', async (t) => {
     await write(put('a'));
     await wait(10);
     t.same([warnings, own().compactRevision()], [[], 0]);
-    await fill((n) => `m${10 + n}`, 20, { keys: 100, bytes: 15 });
+    await fill((n) => `m${10 + n}`, 25, { keys: 100, bytes: 15 });
     await wait(3);
     await t.rejects(write(put('a')), FULL, 'puts do');
   }
