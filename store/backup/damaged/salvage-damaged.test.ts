@@ -5,16 +5,15 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { Level } from 'level';
 import t from 'tap';
-import { bytesId, utf8 } from '../../../base/encoding/bytes';
+import { bytesId } from '../../../base/encoding/bytes';
 import { RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { optimisticPutTxn, type CommandBody } from '../../command';
 import { isInRange } from '../../key-range';
-import type { KeyValue, Revision } from '../../kv';
+import type { Revision } from '../../kv';
 import { changeKey, META_KEYS, putMetaCounter, RecordWriter } from '../../mvcc';
 import {
   damageAtRandom,
@@ -29,47 +28,14 @@ import {
   remove,
   valueOf,
 } from '../../test-support/salvage-scenarios';
-import {
-  MEMBER_ID,
-  MemberCopy,
-  MemberWriter,
-  type Content,
-} from '../../test-support/salvaged-member';
-
-type Salvaged = Awaited<ReturnType<MemberCopy['salvage']>>;
+import { MEMBER_ID, MemberCopy, MemberWriter } from '../../test-support/salvaged-member';
+import { unreported, type Salvaged } from './test-support';
 
 const directory = fs.mkdtempSync(join(tmpdir(), 'keelson-salvage-'));
 t.teardown(() => fs.rmSync(directory, { recursive: true, force: true }));
 let count = 0;
 const newMember = (isCompressed = false): Promise<MemberWriter> =>
   MemberWriter.open(join(directory, String(count++)), isCompressed);
-
-/** What differs from the member without being reported. */
-function unreported(member: Content, { keys, state, report }: Salvaged): string[] {
-  const said = report.losses.join(' ');
-  const show = (pair: KeyValue | undefined): string =>
-    pair === undefined
-      ? 'none'
-      : `${bytesId(pair.value)} ${pair.version} ${pair.leaseId} ` +
-        (said.includes('other revisions') ? '' : `${pair.createRevision} ${pair.modRevision}`);
-  const wrong = [...new Set([...member.keys.keys(), ...keys.keys()])].filter(
-    (key) =>
-      show(member.keys.get(key)) !== show(keys.get(key)) &&
-      !report.ranges.some((range) => isInRange(utf8(key), range)),
-  );
-  const leases = (of: Content['state']): string[] =>
-    [...of.leases()].map(({ leaseId, ttlSeconds }) => `${leaseId} ${ttlSeconds}`).sort();
-  const isSame = isDeepStrictEqual;
-  if (!said.includes('Leases may') && !isSame(leases(member.state), leases(state))) {
-    wrong.push('leases');
-  }
-  if (!said.includes('Users') && !isSame(member.state.auth(), state.auth())) wrong.push('users');
-  if (member.state.auth().isEnabled && !state.auth().isEnabled && !said.includes('is OFF')) {
-    wrong.push('open');
-  }
-  if (report.revision < member.state.revision()) wrong.push('revision');
-  return wrong;
-}
 
 /** Finds text in the newest table that has it. */
 async function locate(copy: MemberCopy, text: string): Promise<{ path: string; at: number }> {
