@@ -3,6 +3,7 @@ import { CommandError } from '../../base/failure';
 import type { Clock } from '../../base/ports/clock';
 import type { Network } from '../../base/ports/network';
 import { isStoreError } from '..';
+import { SnapshotCheck } from '../state';
 import { openRemoteSnapshot, type SnapshotReading } from '../wire';
 import { backupCheckOf, type BackupCheck } from './backup-check';
 import { writeSnapshotFile, type SnapshotFile } from './snapshot-file';
@@ -19,6 +20,8 @@ export interface SaveOptions {
   readonly write?: typeof writeSnapshotFile;
   readonly onProgress?: OnProgress | undefined;
 }
+
+type WriteOptions = Pick<SaveOptions, 'clock' | 'onProgress' | 'write'>;
 
 /** A snapshot file whose contents passed all checks. */
 export interface CheckedSnapshot {
@@ -67,16 +70,29 @@ export async function saveFrom(
   return saveReading(await openRemoteSnapshot(source), path, options);
 }
 
+/**
+ * Saves a snapshot in the process of its member, and closes it. The member has compared the records
+ * with its index, and its memory budget has no room for a second one.
+ */
+export function saveOwnReading(
+  reading: SnapshotReading,
+  path: string,
+  options: WriteOptions,
+): Promise<CheckedSnapshot> {
+  return saveReading(reading, path, options, (header) => new SnapshotCheck(header));
+}
+
 /** Saves an open snapshot, and closes it. */
 export async function saveReading(
   reading: SnapshotReading,
   path: string,
-  options: Pick<SaveOptions, 'clock' | 'onProgress' | 'write'>,
+  options: WriteOptions,
+  checkOf: (header: Uint8Array) => BackupCheck = backupCheckOf,
 ): Promise<CheckedSnapshot> {
   const { clock, onProgress, write = writeSnapshotFile } = options;
   try {
     const head = { madeMs: clock.wallMs(), header: reading.header };
-    const check = backupCheckOf(reading.header);
+    const check = checkOf(reading.header);
     const bytes = await write(path, head, checkedPieces(reading, check, onProgress));
     return { file: { path, bytes, madeMs: head.madeMs }, check };
   } finally {

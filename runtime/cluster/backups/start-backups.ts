@@ -5,7 +5,7 @@
 import { assert } from '../../../base/assert';
 import { installNativeCrc32, systemRandom } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
-import { downloadSnapshot, saveReading } from '../../../store/backup/save';
+import { downloadSnapshot, saveOwnReading } from '../../../store/backup/save';
 import type { LogMarks } from '../../../store/founding';
 import type { Replica } from '../../../store/replica';
 import { askEndpoint, createKvClient, type EndpointStatus } from '../../../store/wire';
@@ -102,7 +102,7 @@ export function startMemberBackups(
     download: async (path, onProgress) => {
       const reading = await replica.kv.openSnapshot({ serializable: false });
       const write = leavingRoom([etcdPaths({ dataDir }).directory]);
-      return saveReading(reading, path, { clock: options.clock, onProgress, write });
+      return saveOwnReading(reading, path, { clock: options.clock, onProgress, write });
     },
   });
 }

@@ -1,12 +1,15 @@
 /** Snapshot downloads over the wire: complete, consistent, and bounded in cost. */
+import { join } from 'node:path';
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
 import { Simulator } from '../../../base/test-support/simulator';
+import { saveOwnReading, saveReading } from '../../backup/save';
 import { MemoryEngine } from '../../engine';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
-import { StateImport, StateStore } from '../../state';
+import { StateImport, StateStore, type SnapshotCheck } from '../../state';
+import { seeded } from '../../state/test-support';
 import { World } from '../../test-support/wire-world';
 import { openRemoteSnapshot, type SnapshotReading } from '../../wire';
 import { ServedSnapshot } from '../../wire/server/served-snapshot';
@@ -183,4 +186,24 @@ t.test('a rebuild holds the log until the member can have rejoined (R113)', asyn
   t.equal(holds, 1);
   await simulator.runUntil('the hold ends', () => holds === 0, 2 * READING_LIMITS.rejoinMs);
   t.ok(simulator.nowMs >= READING_LIMITS.rejoinMs);
+});
+
+t.test('a member that saves its own backup builds no second index', async (t) => {
+  const { store } = await seeded();
+  const { clock } = new Simulator('own').process('a');
+  const path = join(t.testdir(), 'backup');
+  const indexAfter = async (save: typeof saveOwnReading) => {
+    const source = store.export('backup');
+    const { header } = await source.meta();
+    const reading = {
+      header,
+      revision: NONE,
+      next: () => source.next(1e6),
+      close: () => source.close(),
+    };
+    const { check } = await save(reading, path, { clock });
+    return (check as SnapshotCheck).index;
+  };
+  t.equal(await indexAfter(saveOwnReading), undefined);
+  t.equal((await indexAfter(saveReading))?.keys, 2, 'a client verifies the state hash');
 });
