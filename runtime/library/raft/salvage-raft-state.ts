@@ -9,7 +9,7 @@ import { salvageState, type RaftStateMachine, type SalvagedState } from '../../.
 import { memberIdOf } from '../../data-dir/data-directory';
 import { adaptLogger } from './adapt-logger';
 import { MEMBER_RULES, type RaftLogger } from './options';
-import { takeDirectory } from './start-raft-node';
+import { takeDirectory } from './take-directory';
 
 export interface SalvageRaftStateOptions<Command = unknown, State = unknown> extends Pick<
   RaftStateMachine<Command, unknown, State>,

@@ -18,7 +18,7 @@ import {
 } from '../../../base/node';
 import { explainDenial, requireSync, throwExplained } from '../../../base/node/denial';
 import { libraryLogger } from '../../../base/node/library-logger';
-import { RAFT_LIMITS, RAFT_PROFILES, raftError, toMemberId, type MemberId } from '../../../raft';
+import { RAFT_LIMITS, RAFT_PROFILES, toMemberId, type MemberId } from '../../../raft';
 import {
   EmbeddedMember,
   REMEDY,
@@ -33,6 +33,7 @@ import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './c
 import { withLibraryCode } from './directory-error';
 import { checkOptions, warnOfEmptyStart, type StartRaftNodeOptions } from './options';
 import { checkWithPeers, requireNotRejected } from './peer-verdict';
+import { takeDirectory } from './take-directory';
 import { WatchedNetwork } from './watched-network';
 
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -112,20 +113,6 @@ async function openMember(
   const lost = new Promise<Error>((resolve) => held.watch(clock, resolve));
   member.obeyPeers(checked, Promise.race([refused, lost]));
   return member;
-}
-
-/** Creates and locks the directory. Resolves with the function that releases it. */
-export async function takeDirectory(
-  disk: RealDisk,
-  directory: string,
-): Promise<() => Promise<void>> {
-  await disk.makeDirectory('');
-  const lock = await disk.lock('');
-  if ('release' in lock) return () => disk.close().finally(() => lock.release());
-  throw raftError(
-    'RAFT_DIRECTORY_UNUSABLE',
-    `Cannot use the directory ${directory}: it is locked by ${lock.heldBy ?? 'another process'}`,
-  );
 }
 
 function settingsOf(
