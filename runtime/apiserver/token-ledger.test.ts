@@ -116,8 +116,13 @@ t.test('a removal ends the signing of tokens, and keeps those that were issued',
   for (const token of [unused, old, inSecret, await issue()]) t.equal(await statusOf(token), 200);
 });
 
-t.test('a full store records tokens', async (t) => {
+t.test('a full store records a limited number of tokens', async (t) => {
   await using store = await openStore({ directory: join(root, 'full'), quotaBytes: 1 << 20 });
+  let nowSeconds = 1_800_000_000;
+  const clock = { wallMs: () => nowSeconds * 1000 };
+  const ledger = storeLedger(store, clock, 2);
+  const count = async () => (await store.count({ prefix: 'keelson/tokens/' })).count;
+  for (const token of ['a', 'b', 'c']) await ledger.record(token, 2 ** 32);
   let fillers = 0;
   const isFull = () =>
     store.put(`filler/${fillers++}`, new Uint8Array(1 << 19)).then(
@@ -125,10 +130,24 @@ t.test('a full store records tokens', async (t) => {
       (error: unknown) => hasCode(error, 'STORE_NO_SPACE'),
     );
   await pollUntil(isFull, 'the store is full');
-  const ledger = storeLedger(store, context.clock);
   await ledger.record('issued', 2 ** 32);
-  t.equal(await ledger.admits('from 0.9.0', 2 ** 32), true);
-  t.equal((await store.count({ prefix: 'keelson/tokens/' })).count, 2);
+  t.equal(await ledger.admits('from 0.9.0', nowSeconds), true);
+  t.equal(await count(), 5);
+
+  await t.rejects(ledger.record('refused', 2 ** 32), /store is full.* 2 tokens.*--quota-bytes/);
+  t.equal(await ledger.admits('also from 0.9.0', 2 ** 32), true);
+  t.equal(await count(), 5);
+  const afterRemoval = {
+    get: store.get.bind(store),
+    memberList: () => Promise.resolve({ hasWithdrawals: true }),
+  };
+  const strict = storeLedger(afterRemoval as unknown as Store, clock);
+  t.equal(await strict.admits('issued', 2 ** 32), true);
+  t.equal(await strict.admits('refused', 2 ** 32), false);
+
+  nowSeconds += 86_401;
+  await t.resolves(ledger.record('later', 2 ** 32), 'an expired record makes room');
+  t.equal(await count(), 5);
 });
 
 t.test('no token is issued without its record, and the error names the cause', async (t) => {
@@ -136,6 +155,7 @@ t.test('no token is issued without its record, and the error names the cause', a
     const store = {
       get: () => Promise.resolve({}),
       memberList: () => Promise.resolve({}),
+      count: () => Promise.resolve({ count: 0 }),
       txn: () => Promise.resolve({}),
       optimisticPut: () => Promise.reject(storeError(code, code)),
     };

@@ -3,6 +3,7 @@
  * machines hold the signing key, but one that was removed can no longer write to the store.
  *
  *   keelson/tokens/EXPIRY/SHA-256
+ *   keelson/tokens/full/EXPIRY/SHA-256    written to a full store, and limited in number
  *
  * Until a machine has been removed, a token without a record gets one at its first use, because an
  * API server of 0.9.0 may have issued it.
@@ -10,55 +11,91 @@
 import { createHash } from 'node:crypto';
 import type { TokenLedger } from '../../apiserver/auth';
 import { translated } from '../../apiserver/storage';
-import { EMPTY_BYTES, utf8 } from '../../base/encoding/bytes';
+import { EMPTY_BYTES, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { hasCode } from '../../base/error';
 import type { Clock } from '../../base/ports/clock';
-import type { Kv, Revision } from '../../store';
+import { storeError, type Revision } from '../../store';
+import type { Kv, OptimisticPutOptions } from '../../store/kv';
 import type { Membership } from '../../store/membership';
 
-const PREFIX = 'keelson/tokens/';
+const WITHIN_QUOTA = 'keelson/tokens/';
+const BEYOND_QUOTA = 'keelson/tokens/full/';
 /** How long a record outlasts its token, in case a machine's clock is ahead. */
 const KEPT_SECONDS = 24 * 60 * 60;
+/** About 2 MB, or hourly tokens for 400 Pods. Only the requests in flight can exceed it. */
+const BEYOND_QUOTA_MAX = 10_000;
+
+type LedgerStore = Pick<Kv, 'get' | 'count' | 'optimisticPut' | 'txn'> &
+  Pick<Membership, 'memberList'>;
 
 /** A ledger in the store of keelson's replicas. */
 export function storeLedger(
-  store: Pick<Kv, 'get' | 'optimisticPut' | 'txn'> & Pick<Membership, 'memberList'>,
+  store: LedgerStore,
   clock: Pick<Clock, 'wallMs'>,
+  beyondQuotaMax = BEYOND_QUOTA_MAX,
 ): TokenLedger {
-  const record = async (token: string, expirySeconds: number): Promise<void> => {
-    const keptFrom = Math.floor(clock.wallMs() / 1000) - KEPT_SECONDS;
-    const range = { start: utf8(PREFIX), end: utf8(folderOf(keptFrom)) };
-    const success = [{ kind: 'deleteRange', range, withPrevious: false }] as const;
-    // The token's holder may have come to make room in a full store.
-    const options = { quotaExemption: 'upkeep' } as const;
-    await Promise.all([
-      store.optimisticPut(keyOf(token, expirySeconds), EMPTY_BYTES, 0 as Revision, options),
-      store.txn({ compare: [], success, failure: [] }),
-    ]);
+  const dropExpired = async (): Promise<void> => {
+    const keptFrom = folderOf(Math.floor(clock.wallMs() / 1000) - KEPT_SECONDS);
+    const success = [WITHIN_QUOTA, BEYOND_QUOTA].map((prefix) => {
+      const range = { start: utf8(prefix), end: utf8(prefix + keptFrom) };
+      return { kind: 'deleteRange', range, withPrevious: false } as const;
+    });
+    await store.txn({ compare: [], success, failure: [] });
   };
-  const admits = async (token: string, expirySeconds: number): Promise<boolean> => {
-    const key = keyOf(token, expirySeconds);
-    // The first read needs no quorum. After the second, the member knows of every removal.
+  const create = (key: string, options?: OptimisticPutOptions): Promise<unknown> =>
+    store.optimisticPut(utf8(key), EMPTY_BYTES, 0 as Revision, options);
+  const record = async (name: string): Promise<void> => {
+    const [isRecorded] = await Promise.all([fits(create(WITHIN_QUOTA + name)), dropExpired()]);
+    if (isRecorded) return;
+    // The token's holder may have come to make room in the full store.
+    const start = utf8(BEYOND_QUOTA);
+    const { count } = await store.count({ start, end: prefixRangeEnd(start) });
+    if (count >= beyondQuotaMax) throw noRoom(count);
+    await create(BEYOND_QUOTA + name, { quotaExemption: 'upkeep' });
+  };
+  const admits = async (name: string): Promise<boolean> => {
+    // The first reads need no quorum. After the others, the member knows of every removal.
     for (const serializable of [true, false]) {
-      if ((await store.get(key, { serializable })).keyValue !== undefined) return true;
+      for (const prefix of [WITHIN_QUOTA, BEYOND_QUOTA]) {
+        const { keyValue } = await store.get(utf8(prefix + name), { serializable });
+        if (keyValue !== undefined) return true;
+      }
     }
     if ((await store.memberList()).hasWithdrawals === true) return false;
-    await record(token, expirySeconds).catch((error: unknown) => {
-      // A member of 0.9.0 exempts no new key.
-      if (!hasCode(error, 'STORE_NO_SPACE')) throw error;
-    });
+    // Before a removal, a token is valid even if there is no room for its record.
+    await fits(record(name));
     return true;
   };
   return {
-    record: (token, expirySeconds) => translated(record(token, expirySeconds)),
-    admits: (token, expirySeconds) => translated(admits(token, expirySeconds)),
+    record: (token, expirySeconds) => translated(record(nameOf(token, expirySeconds))),
+    admits: (token, expirySeconds) => translated(admits(nameOf(token, expirySeconds))),
   };
 }
 
-function keyOf(token: string, expirySeconds: number): Uint8Array {
-  return utf8(folderOf(expirySeconds) + createHash('sha256').update(token).digest('base64url'));
+/** Resolves with false if the store is too full for the write. */
+async function fits(write: Promise<unknown>): Promise<boolean> {
+  try {
+    await write;
+    return true;
+  } catch (error) {
+    if (!hasCode(error, 'STORE_NO_SPACE')) throw error;
+    return false;
+  }
+}
+
+function noRoom(count: number): Error {
+  return storeError(
+    'STORE_NO_SPACE',
+    `Cannot issue a token: the store is full (NOSPACE alarm), and already records ${count} ` +
+      'tokens beyond its quota. Delete data, with a client certificate or an earlier token, or ' +
+      'raise --quota-bytes. keelson du shows what fills the store',
+  );
+}
+
+function nameOf(token: string, expirySeconds: number): string {
+  return folderOf(expirySeconds) + createHash('sha256').update(token).digest('base64url');
 }
 
 function folderOf(seconds: number): string {
-  return `${PREFIX}${String(seconds).padStart(12, '0')}/`;
+  return `${String(seconds).padStart(12, '0')}/`;
 }
