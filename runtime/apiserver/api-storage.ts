@@ -17,7 +17,7 @@ import { storeLedger } from './token-ledger';
 export interface ApiStorage {
   readonly kv: Kv;
   readonly members: MemberSource;
-  /** On a machine that shares its signing key with others. */
+  /** Where other machines may hold a key that signs accepted tokens. */
   readonly ledger?: TokenLedger | undefined;
   /** Rejects if the storage does not accept this server's credentials. */
   checkAccess?(): Promise<void>;
@@ -64,13 +64,13 @@ function replicas(
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     logger,
   });
-  const isMachine =
-    options.endpoints === undefined &&
+  const mayShareKeys =
+    options.endpoints !== undefined ||
     readClusterFile(dataPaths(options.dataDir))?.machines !== undefined;
   return {
     kv,
     members: replicaMembers({ network, clock }, endpoints),
-    ledger: isMachine ? storeLedger(kv, clock) : undefined,
+    ledger: mayShareKeys ? storeLedger(kv, clock) : undefined,
     close: () => kv.close(),
   };
 }

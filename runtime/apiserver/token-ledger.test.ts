@@ -29,9 +29,27 @@ const DEFAULT = '/api/v1/namespaces/default';
 type Claims = Parameters<ServiceAccountTokens['sign']>[0];
 type Store = Parameters<typeof storeLedger>[0];
 
+/** The flags of an API server that does without the bundle's directory. */
+function explicitFlags(bundle: string, address: string) {
+  const pki = pkiPaths(dataPaths(bundle).pki);
+  return {
+    dataDir: join(root, 'absent'),
+    endpoints: [address],
+    ca: pki.storeAuthority.certificate,
+    cert: pki.storeClient.certificate,
+    key: pki.storeClient.key,
+    tlsCert: pki.apiServer.certificate,
+    tlsKey: pki.apiServer.key,
+    clientCa: pki.apiAuthority.certificate,
+    serviceAccountSigningKeyFile: pki.serviceAccounts.signingKey,
+  };
+}
+
+type Start = 'bundle' | 'endpoints';
+
 /** The machine `a` runs, and `b` has got its bundle. */
-async function twoMachines(t: Test) {
-  const dataDir = join(root, 'prod');
+async function twoMachines(t: Test, start: Start) {
+  const dataDir = join(root, start);
   const listen = await reserveAddress();
   const port = Number(listen.split(':')[1]);
   const members = [{ name: 'a', address: await reserveAddress() }];
@@ -40,6 +58,7 @@ async function twoMachines(t: Test) {
   const replica = await startReplica({ ...own, profile: 'default' }, context);
   const options = {
     ...own,
+    ...(start === 'endpoints' && explicitFlags(own.dataDir, members[0]!.address)),
     listen,
     serviceAccountIssuer: issuer,
     authorizationMode: 'AlwaysAllow',
@@ -84,8 +103,9 @@ async function twoMachines(t: Test) {
   return { dataDir, post, statusOf, putSecret, ofB, restart };
 }
 
-t.test('a removal ends the signing of tokens, and keeps those that were issued', async (t) => {
-  const { dataDir, post, statusOf, putSecret, ofB, restart } = await twoMachines(t);
+async function checkRemoval(t: Test, start: Start): Promise<void> {
+  warnings.length = 0;
+  const { dataDir, post, statusOf, putSecret, ofB, restart } = await twoMachines(t, start);
   await post(`${DEFAULT}/serviceaccounts`, { metadata: { name: 'robot' } });
   await post(`${DEFAULT}/secrets`, { metadata: { name: 'held' } });
   const issue = async (spec = {}): Promise<string> => {
@@ -114,6 +134,11 @@ t.test('a removal ends the signing of tokens, and keeps those that were issued',
   });
   await restart();
   for (const token of [unused, old, inSecret, await issue()]) t.equal(await statusOf(token), 200);
+}
+
+t.test('a removal ends the signing of tokens, and keeps those that were issued', async (t) => {
+  await t.test('with a bundle', (t) => checkRemoval(t, 'bundle'));
+  await t.test('with --endpoints', (t) => checkRemoval(t, 'endpoints'));
 });
 
 t.test('a full store records a limited number of tokens', async (t) => {
