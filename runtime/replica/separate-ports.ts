@@ -49,6 +49,8 @@ interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly clusterId?: string;
   /** This member's address in the member table, as far as it is known. */
   readonly ownAddress?: string | undefined;
+  /** For a command that sends no secret, and that root may run for another user's member. */
+  readonly dialsAnyUser?: boolean;
 }
 
 /** The network of a member with {@link ReplicaPorts}. It loads and checks the files at once. */
@@ -110,7 +112,7 @@ export class SeparatePorts implements MemberNetwork {
     });
     this.#ports = [...clientPorts, ...peerPorts];
     const networks = {
-      http: networkOf(undefined, 'dialIdentity'),
+      http: plainDialler(parts),
       https: peerTls ? networkOf(peerTls, 'dialIdentity') : secureDialler(peer.tls, parts),
     };
     this.#dialling = Object.values(networks);
@@ -260,6 +262,15 @@ function networkOf(
   });
   tls?.onReload(() => network.replaceIdentity(tls[use]));
   return network;
+}
+
+/**
+ * Another local user may listen at a stopped peer's address (N14). The check does not depend on
+ * the clients' credentials, because `auth enable` would then cut the links of a running cluster.
+ */
+function plainDialler({ dialsAnyUser }: Parts): WsNetwork {
+  const sameUser = { remedy: PEER_TLS_REMEDY, dialsOtherHosts: true };
+  return networkOf(undefined, 'dialIdentity', dialsAnyUser === true ? {} : { sameUser });
 }
 
 /** For a member that listens without TLS. Its peers may turn TLS on before it does. */

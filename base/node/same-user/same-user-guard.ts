@@ -7,6 +7,7 @@ import type { Server, Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoff } from '../../backoff';
 import type { Logger } from '../../ports/logger';
+import { formatAddress, isLoopback, plainIp } from '../address';
 import { nodeError } from '../errors';
 import { refuseConnection } from '../ws-refusal';
 import { LsofTable } from './lsof-table';
@@ -16,6 +17,8 @@ import { OwnerLookups, socketName, type SocketTable } from './socket-table';
 export interface SameUserOptions {
   /** How to do without the guard, as a short clause in the imperative. */
   readonly remedy: string;
+  /** Lets a dial pass if its host has resolved to an address beyond loopback. */
+  readonly dialsOtherHosts?: boolean;
   /** Is told of refused connections. */
   readonly logger?: Pick<Logger, 'warn'> | undefined;
   /** Default: that of this platform. */
@@ -76,8 +79,9 @@ export class SameUserGuard {
 
   /** Says why a connection that this process has opened must not be used, if so. */
   async checkDialled(socket: Socket): Promise<string | undefined> {
+    const { remedy, dialsOtherHosts } = this.#options;
+    if (dialsOtherHosts === true && leavesLoopback(socket)) return undefined;
     const verdict = await this.#judge(socket);
-    const { remedy } = this.#options;
     switch (verdict.kind) {
       case 'trusted':
         return undefined;
@@ -135,6 +139,11 @@ export class SameUserGuard {
     const cause = verdict.kind === 'unknown' && { cause: verdict.cause };
     logger?.warn('refused a connection', { reason, ...cause });
   }
+}
+
+function leavesLoopback({ remoteAddress }: Socket): boolean {
+  if (remoteAddress === undefined) return false;
+  return !isLoopback(formatAddress({ host: plainIp(remoteAddress), port: 0 }));
 }
 
 /** Undefined if the connection has been reset. */

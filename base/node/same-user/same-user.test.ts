@@ -12,6 +12,7 @@ import { builtPath } from '../package-info';
 import { WsNetwork } from '../ws-network';
 import { LsofTable, runLsof } from './lsof-table';
 import { ProcTable } from './proc-table';
+import { SameUserGuard } from './same-user-guard';
 import { OwnerLookups, socketName, type SocketOwner, type SocketTable } from './socket-table';
 
 const REAL_UID = process.geteuid!();
@@ -87,6 +88,18 @@ t.test('both ends need this user or root, and a doubt is a refusal (N14)', async
     const served = atListener.test('served') ? 1 : 0;
     t.same([guarded.seen.served, open.seen.served], [served, served], String(answers));
   }
+});
+
+t.test('a dial that may reach other hosts is checked on loopback', async (t) => {
+  const check = (remoteAddress: string | undefined, dialsOtherHosts = true) => {
+    const guard = new SameUserGuard({ remedy: '', table: scripted(OTHER_UID), dialsOtherHosts });
+    const ends = { localAddress: remoteAddress, localPort: 1, remoteAddress, remotePort: 2 };
+    return guard.checkDialled(ends as Socket);
+  };
+  for (const ip of ['127.0.1.1', '::1', '::ffff:127.0.0.1']) t.match(await check(ip), /another/);
+  for (const ip of ['192.0.2.1', '2001:db8::1']) t.equal(await check(ip), undefined);
+  t.match(await check('192.0.2.1', false), /another user/);
+  t.match(await check(undefined), /closed unexpectedly/);
 });
 
 t.test('a stranger learns the cause in each protocol, and the member logs it once', async (t) => {

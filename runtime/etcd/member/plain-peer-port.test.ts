@@ -1,25 +1,29 @@
 /** What a peer port without certificates still keeps out. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { RealClock, realCredentials, systemRandom, WsNetwork } from '../../../base/node';
+import { relayAsStranger } from '../../../base/node/same-user/test-support';
 import { nullLogger } from '../../../base/ports/logger';
 import { pollUntil } from '../../../base/test-support/wait';
 import { createKvClient, withLogin } from '../../../store/wire';
 import type { ClientPorts } from '../../replica/ports';
 import { newAuthority, planMembers, startMember } from '../../replica/test-support/real-members';
+import { askPeers, writePeerAccess } from './peer-access';
 import { enableAuthentication } from './root-password';
 
 const root = t.testdir();
 const OTHER_UID = 65534;
 const OPEN = { listenUrls: ['http://127.0.0.1:0'] };
 
-async function start(t: Test, name: string, client: ClientPorts) {
+async function start(t: Test, name: string, client: ClientPorts, logger = nullLogger) {
   const { address } = (await planMembers(1))[0]!;
   const ports = { peer: { listenUrls: [`http://${address}`] }, client };
   const members = [{ name, address }];
   const options = { name, dataDir: root, members, ports, selfHeal: true };
-  const { replica } = await startMember(t, options);
+  const { replica } = await startMember(t, options, logger);
   await pollUntil(async () => (await replica.kv.status()).role === 'leader', 'it leads');
   return { replica, address };
 }
@@ -71,4 +75,31 @@ t.test('another user cannot get around client certificates (N14)', { skip }, asy
   t.match(await askAs(OTHER_UID, certified), /admits only uid 0.*certificates/);
   t.notMatch(await askAs(0, certified), /admits only/);
   t.notMatch(await askAs(OTHER_UID, await start(t, 'open', OPEN)), /admits only/);
+});
+
+t.test("a member sends nothing to another user at a peer's address (N14)", { skip }, async (t) => {
+  let log = '';
+  const warn = (...line: unknown[]): void => void (log += JSON.stringify(line));
+  const { replica } = await start(t, 'dialler', OPEN, { ...nullLogger, warn });
+  let bytes = 0;
+  const sink = createServer((socket) => {
+    socket.on('data', ({ length }) => (bytes += length)).on('error', () => undefined);
+  });
+  t.teardown(() => void sink.close());
+  await once(sink.listen(0, '127.0.0.1'), 'listening');
+  const address = await relayAsStranger(t, `:${(sink.address() as AddressInfo).port}`);
+  await replica.membership.memberAdd({ memberId: 'bb'.padStart(16, '0'), name: 'b', address });
+  await pollUntil(() => log.includes('peer connection failed') || bytes > 0, 'it has dialled');
+  t.match(log, /another user \(uid 4321\) listens there.*https URLs and certificates/);
+  t.equal(bytes, 0);
+});
+
+t.test("root's keelson status reaches the member of another user", { skip }, async (t) => {
+  const member = await start(t, 'service', OPEN);
+  const address = await relayAsStranger(t, member.address);
+  const memberId = 'aa'.padStart(16, '0');
+  const peer = { listenUrls: [`http://${address}`] };
+  writePeerAccess(root, { peer, memberId, members: [{ memberId, name: 'service', address }] });
+  const { responses } = await askPeers(root, { clock: new RealClock(), ...systemRandom() });
+  t.match(responses, [{ reachable: true }]);
 });
