@@ -49,6 +49,9 @@ interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
   readonly clusterId?: string;
   /** This member's address in the member table, as far as it is known. */
   readonly ownAddress?: string | undefined;
+}
+
+interface DialOptions {
   /** For a command that sends no secret, and that root may run for another user's member. */
   readonly dialsAnyUser?: boolean;
 }
@@ -71,7 +74,11 @@ export class SeparatePorts implements MemberNetwork {
   readonly #adopted = new Map<string, ReturnType<WsNetwork['adopt']>>();
   #bound: readonly string[] = [];
 
-  constructor({ peer, client, metricsUrls = [] }: ReplicaPorts, parts: Parts) {
+  constructor(
+    { peer, client, metricsUrls = [] }: ReplicaPorts,
+    parts: Parts,
+    dial: DialOptions = {},
+  ) {
     this.holderOf = clientPortRule(parts.clusterId ?? '', client.tls);
     const parse = (url: string): PortUrl => parseClientUrl(url, 'A member');
     const peers = peer.listenUrls.map((url) => parseUrl(url, 'A member'));
@@ -112,7 +119,7 @@ export class SeparatePorts implements MemberNetwork {
     });
     this.#ports = [...clientPorts, ...peerPorts];
     const networks = {
-      http: plainDialler(parts),
+      http: plainDialler(parts, dial),
       https: peerTls ? networkOf(peerTls, 'dialIdentity') : secureDialler(peer.tls, parts),
     };
     this.#dialling = Object.values(networks);
@@ -268,8 +275,8 @@ function networkOf(
  * Another local user may listen at a stopped peer's address (N14). The check does not depend on
  * the clients' credentials, because `auth enable` would then cut the links of a running cluster.
  */
-function plainDialler({ dialsAnyUser }: Parts): WsNetwork {
-  const sameUser = { remedy: PEER_TLS_REMEDY, dialsOtherHosts: true };
+function plainDialler({ logger }: Parts, { dialsAnyUser }: DialOptions): WsNetwork {
+  const sameUser = { remedy: PEER_TLS_REMEDY, logger, dialsOtherHosts: true };
   return networkOf(undefined, 'dialIdentity', dialsAnyUser === true ? {} : { sameUser });
 }
 

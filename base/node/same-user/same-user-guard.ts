@@ -81,6 +81,14 @@ export class SameUserGuard {
   async checkDialled(socket: Socket): Promise<string | undefined> {
     const { remedy, dialsOtherHosts } = this.#options;
     if (dialsOtherHosts === true && leavesLoopback(socket)) return undefined;
+    const address = formatAddress({
+      host: socket.remoteAddress ?? '',
+      port: socket.remotePort ?? 0,
+    });
+    const refuse = (reason: string): string => {
+      this.#log({ reason, address });
+      return reason;
+    };
     const verdict = await this.#judge(socket);
     switch (verdict.kind) {
       case 'trusted':
@@ -88,12 +96,12 @@ export class SameUserGuard {
       case 'gone':
         return 'connection closed unexpectedly';
       case 'stranger':
-        return (
+        return refuse(
           `another user (uid ${verdict.uid}) listens there: stop that program, run all members ` +
-          `as one user, or ${remedy}`
+            `as one user, or ${remedy}`,
         );
       case 'unknown':
-        return `cannot tell which user listens there (${verdict.cause}): ${remedy}`;
+        return refuse(`cannot tell which user listens there (${verdict.cause}): ${remedy}`);
     }
   }
 
@@ -129,15 +137,18 @@ export class SameUserGuard {
   }
 
   #refuse(socket: Socket, verdict: Verdict): void {
-    const { remedy, logger } = this.#options;
+    const { remedy } = this.#options;
     const who = verdict.kind === 'stranger' ? `uid ${verdict.uid}` : 'an unknown user';
     const owner = `uid ${String(this.#usableFor)}`;
     const reason = `this store admits only ${owner}, not ${who}: run as that user, or ${remedy}`;
     refuseConnection(socket, reason);
+    this.#log({ reason, ...(verdict.kind === 'unknown' && { cause: verdict.cause }) });
+  }
+
+  #log(fields: Readonly<Record<string, string>>): void {
     if (performance.now() < this.#nextLogMs) return;
     this.#nextLogMs = performance.now() + LOG_INTERVAL_MS;
-    const cause = verdict.kind === 'unknown' && { cause: verdict.cause };
-    logger?.warn('refused a connection', { reason, ...cause });
+    this.#options.logger?.warn('refused a connection', fields);
   }
 }
 

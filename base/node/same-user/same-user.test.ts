@@ -1,7 +1,7 @@
 /** The guard decides by a scripted table, and each real table is read with real sockets. */
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
-import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { connect, createServer, Socket, type AddressInfo } from 'node:net';
 import { endianness } from 'node:os';
 import t, { type Test } from 'tap';
 import { deferred } from '../../async/deferred';
@@ -94,7 +94,10 @@ t.test('a dial that may reach other hosts is checked on loopback', async (t) => 
   const check = (remoteAddress: string | undefined, dialsOtherHosts = true) => {
     const guard = new SameUserGuard({ remedy: '', table: scripted(OTHER_UID), dialsOtherHosts });
     const ends = { localAddress: remoteAddress, localPort: 1, remoteAddress, remotePort: 2 };
-    return guard.checkDialled(ends as Socket);
+    const socket = new Socket();
+    for (const [name, value] of Object.entries(ends))
+      Object.defineProperty(socket, name, { value });
+    return guard.checkDialled(socket);
   };
   for (const ip of ['127.0.1.1', '::1', '::ffff:127.0.0.1']) t.match(await check(ip), /another/);
   for (const ip of ['192.0.2.1', '2001:db8::1']) t.equal(await check(ip), undefined);

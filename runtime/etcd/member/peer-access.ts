@@ -62,7 +62,8 @@ export async function askPeers(
   // Nothing listens: only its dialler is used.
   const ports = new SeparatePorts(
     { peer, client: { listenUrls: ['http://127.0.0.1:0'] } },
-    { certificates: loadOnce, clock, logger: nullLogger, ownAddress, dialsAnyUser: true },
+    { certificates: loadOnce, clock, logger: nullLogger, ownAddress },
+    { dialsAnyUser: true },
   );
   const ownUrls = ownAddress === undefined ? [] : ports.peerUrlsOf(ownAddress);
   const check = ownStoreCheck(logMark, () => false);

@@ -89,7 +89,7 @@ t.test("a member sends nothing to another user at a peer's address (N14)", { ski
   await once(sink.listen(0, '127.0.0.1'), 'listening');
   const address = await relayAsStranger(t, `:${(sink.address() as AddressInfo).port}`);
   await replica.membership.memberAdd({ memberId: 'bb'.padStart(16, '0'), name: 'b', address });
-  await pollUntil(() => log.includes('peer connection failed') || bytes > 0, 'it has dialled');
+  await pollUntil(() => log.includes('refused a connection') || bytes > 0, 'it has dialled');
   t.match(log, /another user \(uid 4321\) listens there.*https URLs and certificates/);
   t.equal(bytes, 0);
 });
