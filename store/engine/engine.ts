@@ -89,10 +89,10 @@ export interface KvEngine {
   readonly unflushedBytes: number;
   /** Set while a flush would have to wait for a merge, and resolves after that. Writes go on. */
   readonly flushBlocker?: Promise<void> | undefined;
-  /** Set while merges are so far behind that large writes are about to be slowed. */
-  readonly isBehind?: boolean | undefined;
-  /** Set after a start, while a read may have to verify whole files (S72), so `getSync` is slow. */
+  /** Set after a start, while a read may have to verify whole files (S72). */
   readonly isVerifying?: boolean | undefined;
+  /** Set while `getSync` is slow, or could make the engine merge a damaged file. */
+  readonly prefersGetMany?: boolean | undefined;
   /**
    * Corruption that the engine has found by itself. Reads of other data still work. Writes may stay
    * in memory, even synced ones, and every flush then fails.

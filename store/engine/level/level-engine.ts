@@ -186,8 +186,8 @@ class LevelEngine implements OpenedLevel {
     return Math.min(this.#unflushedBytes + this.#flushingBytes, bytesMax);
   }
 
-  get isBehind(): boolean {
-    return this.#isOpen && this.#pace?.isBehind === true;
+  get prefersGetMany(): boolean {
+    return this.isVerifying || this.#reads.knowsDamage;
   }
 
   get isVerifying(): boolean {

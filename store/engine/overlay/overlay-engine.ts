@@ -100,8 +100,8 @@ export class OverlayEngine implements KvEngine {
     return this.base.flushBlocker;
   }
 
-  get isBehind(): boolean | undefined {
-    return this.base.isBehind;
+  get prefersGetMany(): boolean | undefined {
+    return this.base.prefersGetMany;
   }
 
   get isVerifying(): boolean | undefined {

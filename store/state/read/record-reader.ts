@@ -46,7 +46,7 @@ export class RecordReader {
   }
 
   *one(name: RecordName): Steps<KeyValue> {
-    if (this.#options.engine.isVerifying !== true) return this.readAtOnce(name);
+    if (this.#options.engine.prefersGetMany !== true) return this.readAtOnce(name);
     return (yield* this.all([name]))[0] as KeyValue;
   }
 
@@ -55,7 +55,7 @@ export class RecordReader {
     const { engine, tuning, clock, unwritten } = this.#options;
     const { syncRecords = tuning.lookups.syncRecords } = this.#options;
     const endMs = (clock?.monotonicMs() ?? 0) + tuning.lookups.syncMs;
-    let isSync = names.length <= syncRecords && engine.isVerifying !== true;
+    let isSync = names.length <= syncRecords && engine.prefersGetMany !== true;
     // A caller that goes on to its next chunk must not get each without a turn of the event loop.
     isSync &&= names.reduce((sum, { bytes }) => sum + bytes, 0) < tuning.turnBytes;
     const pairs = new Array<KeyValue>(names.length);

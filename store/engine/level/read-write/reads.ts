@@ -26,6 +26,10 @@ export class LevelReads {
     this.#parts = parts;
   }
 
+  get knowsDamage(): boolean {
+    return this.#parts.damaged?.hasAny === true || this.#parts.unverified?.damage !== undefined;
+  }
+
   getSync(key: Uint8Array): Uint8Array | undefined {
     this.#parts.damaged?.rejectGet(key);
     const read = (): Uint8Array | undefined => this.#parts.database.getSync(key);
@@ -37,7 +41,9 @@ export class LevelReads {
     if (keys.length === 0) return [];
     for (const key of keys) this.#parts.damaged?.rejectGet(key);
     const read = (): Promise<readonly (Uint8Array | undefined)[]> =>
-      this.#parts.snapshots.read(undefined, (each) => each.getMany(keys));
+      this.knowsDamage
+        ? this.#seekMany(keys)
+        : this.#parts.snapshots.read(undefined, (each) => each.getMany(keys));
     try {
       const pending = this.#pending;
       return await (pending ? readAdmitted(pending, keys, read) : read());
@@ -74,6 +80,20 @@ export class LevelReads {
         return next.close();
       },
     };
+  }
+
+  /** Lookups would soon make LevelDB merge a damaged table, which can abort the process. */
+  async #seekMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    const { snapshots, damaged } = this.#parts;
+    const values: (Uint8Array | undefined)[] = [];
+    for (const key of keys) {
+      damaged?.rejectGet(key);
+      const value = snapshots.read(undefined, async (each) =>
+        damaged?.maySeek(key) === false ? (await each.getMany([key]))[0] : each.seek(key),
+      );
+      values.push(await value);
+    }
+    return values;
   }
 
   get #pending(): UnverifiedTables | undefined {

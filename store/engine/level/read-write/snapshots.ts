@@ -49,6 +49,17 @@ export class LevelSnapshot implements EngineSnapshot {
     return this.#database.getMany([...keys], { snapshot: this.#native });
   }
 
+  /**
+   * Like a lookup, by an iterator. LevelDB merges a table once some hundred lookups have passed it,
+   * but counts only one seek for each MiB that iterators read.
+   */
+  async seek(key: Uint8Array): Promise<Uint8Array | undefined> {
+    assert(!this.isIteratorBacked, 'only a new snapshot serves lookups');
+    const iterator = this.#database.iterator({ ...this.#iteratorOptions(), gte: key, lte: key });
+    const [entry] = await iterator.nextv(1).finally(() => iterator.close());
+    return entry?.[1];
+  }
+
   iterate(range: EngineRange): EngineIterator {
     assert(!this.#isClosed, 'a closed snapshot is not read');
     if (this.#cursor !== undefined) return this.#cursor.iterate(range);

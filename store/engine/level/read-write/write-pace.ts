@@ -25,11 +25,6 @@ export class WritePace {
     this.#countLevel0 = countLevel0;
   }
 
-  /** Whether the next flush would begin the slowing, or it has begun. */
-  get isBehind(): boolean {
-    return this.#countLevel0() >= this.#limits.slowedTables - 1;
-  }
-
   /** The pause that a write owes. Undefined if it owes none. */
   after(bytes: number): Promise<void> | undefined {
     this.#unpacedBytes += bytes;

@@ -110,8 +110,8 @@ export class ReopeningEngine implements KvEngine {
     return this.#postponed ?? this.#current.engine.flushBlocker;
   }
 
-  get isBehind(): boolean | undefined {
-    return this.#current.engine.isBehind;
+  get prefersGetMany(): boolean | undefined {
+    return this.#current.engine.prefersGetMany;
   }
 
   get isVerifying(): boolean | undefined {

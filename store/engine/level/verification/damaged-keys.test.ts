@@ -80,6 +80,7 @@ t.test("other damage fails every read in the table's range", async (t) => {
     const damaged = new DamagedKeys();
     damaged.add(table, error, found, true);
     t.throws(() => damaged.rejectGet(utf8('n')), error, name);
+    t.same([damaged.maySeek(utf8('0')), damaged.maySeek(utf8('~'))], [false, true], name);
   }
   const lacksLastKey = new DamagedKeys();
   lacksLastKey.add(

@@ -20,6 +20,12 @@ interface DamagedRange {
 export class DamagedKeys {
   readonly #ranges: DamagedRange[] = [];
   readonly #tables = new Set<number>();
+  /** The highest first key of a table whose beginning is damaged. */
+  #seekableFrom = '';
+
+  get hasAny(): boolean {
+    return this.#tables.size > 0;
+  }
 
   has({ number }: LevelTable): boolean {
     return this.#tables.has(number);
@@ -40,6 +46,9 @@ export class DamagedKeys {
     for (const range of blocks.length > 0 ? blocks : [{ start, end }]) {
       const bounds = { start: bytesId(range.start), end: bytesId(range.end ?? end) };
       this.#ranges.push({ ...bounds, error, keys });
+      if (bounds.start === table.smallest && bounds.start > this.#seekableFrom) {
+        this.#seekableFrom = bounds.start;
+      }
     }
   }
 
@@ -54,6 +63,11 @@ export class DamagedKeys {
       const id = bytesId(key);
       if (id >= start && id < end && (keys === undefined || keys.has(id))) throw error;
     }
+  }
+
+  /** False if a seek may read damage that a lookup skips: the first block of a later table. */
+  maySeek(key: Uint8Array): boolean {
+    return bytesId(key) >= this.#seekableFrom;
   }
 
   /**

@@ -48,6 +48,28 @@ t.test('once a check has found a bad block, no read reaches it (S7)', async (t) 
   await engine.close();
 });
 
+t.test('reads beside known damage do not make LevelDB merge its table (S7)', async (t) => {
+  const engine = await withBadBlock('read');
+  // Each lookup of an older key passes this table.
+  await write(engine, [
+    ['0', utf8('first')],
+    ['~', utf8('last')],
+  ]);
+  const tables = await namesIn('read', /\.ldb$/);
+  t.equal(engine.prefersGetMany, false);
+  await t.rejects(engine.checkFiles(noPause), CORRUPT);
+  t.equal(engine.prefersGetMany, true);
+  const keys = ['0', 'a-key', '1', 'z-key'].map((key) => utf8(key));
+  for (let round = 0; round < 200; round++) await engine.getMany(keys);
+  const lengths = (await engine.getMany(keys)).map((value) => value?.length);
+  t.same(lengths, [5, 20_000, undefined, 20_000]);
+  // A flush waits for a merge that has begun.
+  await engine.flush();
+  const left = await namesIn('read', /\.ldb$/);
+  t.ok(tables.every((name) => left.includes(name)));
+  await engine.close();
+});
+
 t.test('a second damaged table is found too', async (t) => {
   const engine = await open('second');
   const keys = ['a-key', 'z-key'];
