@@ -106,6 +106,8 @@ export async function openState(
 }
 
 async function isEmpty(engine: KvEngine): Promise<boolean> {
+  // A scan without an end fails if any table is known to be damaged.
+  if (engine.getSync(META_KEYS.schema) !== undefined) return false;
   const iterator = engine.iterate({ start: new Uint8Array(0) });
   const first = await iterator.next(1);
   await iterator.close();

@@ -308,8 +308,10 @@ export class StateStore {
     this.#isClosed = true;
     this.exports.closeAll();
     await this.#serial.run(() => this.retainer.saveLast());
-    await this.indexStore.last(this.checks.hasFailedScrub);
-    await this.flusher.last();
+    const isDamaged = this.checks.hasFailedScrub || this.checks.engineDamage !== undefined;
+    await this.indexStore.last(isDamaged);
+    // A new table can make LevelDB merge the damaged one. The WAL has what is not flushed (S7).
+    await (isDamaged ? this.flusher.idle() : this.flusher.last());
   }
 
   *#apply(entries: readonly StateEntry[], confState: Configuration): Steps<BatchResult> {

@@ -17,12 +17,12 @@ import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { MemoryEngine, type EngineSet } from '../../engine';
 import { LevelEngineSet } from '../../engine/level/level-engine-set';
-import { isStoreError } from '../../errors';
+import { isCorruption, isStoreError } from '../../errors';
 import type { KeyValue } from '../../kv';
 import { tuningWith } from '../../tuning';
 import { StateImport } from '../snapshot/state-import';
 import { StateStore } from '../state-store';
-import { ALL, at, Bench, CLUSTER, LEASE, put, remove } from '../test-support';
+import { ALL, at, Bench, CLUSTER, LEASE, put, remove, times } from '../test-support';
 
 const FLIPS = isLongRun ? 1_000 : 100;
 const SEED = 'bit flips';
@@ -264,4 +264,53 @@ t.test('a table that rots under a running member is found by the next scrub', as
     await t.rejects(scrub, { code: 'STORE_CORRUPT', message: /is corrupt: file \d+\.ldb/ });
     await engines.close();
   }
+});
+
+t.test('a single member serves beside a zeroed sector, also after a restart', async (t) => {
+  const directory = join(root, 'zeroed');
+  const random = new SeededRandom('zeroed');
+  const keys = times(500, (i) => `key ${i}`);
+  const start = async () => {
+    const engines = enginesAt(directory, { clock: new RealClock() });
+    const engine = await engines.open({ isOnlyCopy: true });
+    return { engines, engine, store: await StateStore.open({ engine, clusterId: CLUSTER }) };
+  };
+  const lostKeys = async ({ ranges }: StateStore): Promise<number> => {
+    const reads = await Promise.allSettled(keys.map((key) => ranges.get(utf8(key))));
+    t.ok(
+      reads.every((it) => (it.status === 'rejected' ? isCorruption(it.reason) : it.value.keyValue)),
+    );
+    return reads.filter(({ status }) => status === 'rejected').length;
+  };
+  const { engines, engine, store } = await start();
+  const bench = new Bench(engine, store);
+  for (const key of keys)
+    await bench.apply(put(key, Buffer.from(random.bytes(7_500)).toString('base64')));
+  await store.indexStore.store();
+  await store.reclaimer.pass('rewrite');
+  const path = filesIn(directory)
+    .map((file) => join(directory, file))
+    .find((file) => file.endsWith('.ldb') && readFileSync(file).includes('key 250')) as string;
+  const bytes = readFileSync(path);
+  const sector = (bytes.length >> 10) << 9;
+  writeFileSync(path, bytes.fill(0, sector, sector + 512), { flag: 'r+' });
+  await t.rejects(
+    store.checks.scrub(() => Promise.resolve()),
+    { code: 'STORE_CORRUPT' },
+  );
+  t.ok([1, 2, 3, 4].includes(await lostKeys(store)), 'those of the block');
+  await t.rejects(store.reclaimer.pass('rewrite'), { code: 'STORE_CORRUPT' });
+  const tables = filesIn(directory).filter((file) => file.endsWith('.ldb'));
+  await store.close();
+  await engines.close();
+  t.same(
+    filesIn(directory).filter((file) => file.endsWith('.ldb')),
+    tables,
+    'a stop adds no table',
+  );
+
+  const again = await start();
+  t.teardown(() => again.engines.close());
+  const lost = await lostKeys(again.store);
+  t.ok(lost > 0 && lost < keys.length / 2, `the table has ${lost} keys`);
 });
