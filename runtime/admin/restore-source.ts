@@ -5,7 +5,7 @@ import { CommandError } from '../../base/failure';
 import { readMemberFile } from '../data-dir/member-file';
 import { etcdPaths, replacedPath } from '../etcd/member/identity';
 import { etcdDigestOf } from '../etcd/member/other-data';
-import { hasEtcdServed } from '../etcd/snapshot/takeover';
+import { judgeTakeover, type Takeover } from '../etcd/snapshot/takeover';
 import { hasRun } from './offline-member';
 
 /**
@@ -34,12 +34,10 @@ export async function findMemberDirectory(source: string): Promise<string | unde
   return undefined;
 }
 
-/**
- * Whether `source` is the directory of an etcd, which the restore accepts only after a clean
- * shutdown. Unlike a backup, it has every revision that the clients have seen.
- */
-export async function isTakeover(source: string): Promise<boolean> {
-  return (await findMemberDirectory(source)) === undefined && hasEtcdServed(source);
+/** Whether restoring `source` into `dataDir` continues the etcd that has stopped there. */
+export async function takeoverOf(source: string, dataDir: string): Promise<Takeover> {
+  const isOfKeelson = (await findMemberDirectory(source)) !== undefined;
+  return isOfKeelson ? 'backup' : judgeTakeover(source, dataDir);
 }
 
 function isMember(directory: string): boolean {

@@ -97,7 +97,8 @@ function registerRestore(snapshot: Command): void {
         'With --name or an --initial-* flag, or without --data-dir, it writes one member for ' +
         '`keelson etcd`. Restore each member from the same file.\n\n' +
         'The revision is raised and the history dropped, so that clients of the old cluster ' +
-        "relist. Only a member that takes over a stopped etcd's directory keeps both.\n\n" +
+        "relist. Only a takeover keeps both: the source is a stopped etcd's directory, and " +
+        "--data-dir has that cluster's data, with no later write.\n\n" +
         'For the directories of openStore, call restoreStore of keelson/store instead.',
     )
     .option(
@@ -112,7 +113,7 @@ function registerRestore(snapshot: Command): void {
         '0 keeps the history',
       wholeNumber(0, Number.MAX_SAFE_INTEGER),
     )
-    .option('--mark-compacted', "raise the revision even for a stopped etcd's directory")
+    .option('--mark-compacted', 'raise the revision even in a takeover')
     .option('--skip-hash-check', "accept a stopped etcd's data directory or db file")
     .action(async (file: string, flags: Omit<RestoreFlags, 'dataDir'> & GivenDirectory) => {
       const run = require('./restore') as typeof import('./restore');

@@ -7,7 +7,7 @@ import {
   type Restored,
   type RestoreOptions,
 } from '../../../runtime/admin/restore';
-import { isTakeover } from '../../../runtime/admin/restore-source';
+import { takeoverOf } from '../../../runtime/admin/restore-source';
 import type { BootstrapFlags } from '../../../runtime/etcd/member/identity';
 import type { RevisionSettings } from '../../../store/first-revision';
 import { printBundles } from '../../output/bundles';
@@ -47,10 +47,14 @@ export async function runSnapshotRestore(path: string, flags: RestoreFlags): Pro
 
 /** Restores one member and prints how to start it. */
 export async function runMemberRestore(path: string, flags: RestoreFlags): Promise<void> {
-  const options = { ...flags, ...(await memberRevision(path, flags)) };
+  const isChosen = flags.bumpRevision !== undefined || flags.markCompacted === true;
+  const takeover = isChosen ? undefined : await takeoverOf(path, flags.dataDir);
+  const bumpRevision = takeover === 'takeover' ? 0 : flags.bumpRevision;
+  const options = { ...flags, bumpRevision, restoredAtMs: new RealClock().wallMs() };
   const restored = await withProgress((show) => restoreMember(path, options, show));
   const { name, clusterId, members } = restored.identity;
   printRestored(`member ${name} of cluster ${clusterId} to ${restored.root}`, restored, options);
+  if (takeover === 'copy') printError(copyWarning(path, flags.dataDir, members.length));
   if (members.length > 1) {
     print(
       `Restore all ${members.length} members from this source: each must print this cluster ID.`,
@@ -60,11 +64,15 @@ export async function runMemberRestore(path: string, flags: RestoreFlags): Promi
   print(`Start it with its etcd settings: keelson etcd --data-dir ${quoteForShell(flags.dataDir)}`);
 }
 
-async function memberRevision(path: string, flags: RestoreFlags): Promise<RevisionSettings> {
-  const { bumpRevision, markCompacted = false } = flags;
-  if (bumpRevision !== undefined) return { bumpRevision };
-  if (!markCompacted && (await isTakeover(path))) return { bumpRevision: 0 };
-  return { restoredAtMs: new RealClock().wallMs() };
+function copyWarning(path: string, dataDir: string, memberCount: number): string {
+  const cause =
+    `Warning: ${dataDir} has no data of the etcd that wrote ${path}. So that may be an old copy, ` +
+    'and the revision is raised.';
+  if (memberCount === 1) return cause;
+  return (
+    `${cause} If another member has kept the history, it rejects this one: restore all again, ` +
+    'each with --bump-revision 0 or each with --mark-compacted.'
+  );
 }
 
 function printRestored(what: string, restored: Restored, { bumpRevision }: RevisionSettings): void {

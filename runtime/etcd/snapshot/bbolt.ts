@@ -59,11 +59,19 @@ export class Bbolt {
 
   /** A bucket's last key. This does not count as reading the bucket. */
   lastKey(bucket: string): Buffer | undefined {
+    return this.findLast(bucket, () => true)?.key;
+  }
+
+  /** Searches a bucket from its end. This does not count as reading the bucket. */
+  findLast(bucket: string, matches: (entry: BboltEntry) => boolean): BboltEntry | undefined {
     const header = this.#buckets.get(bucket);
     if (header === undefined) return undefined;
     const visited = new Uint8Array(this.#visited.length);
-    const [leaf] = this.#leaves(this.#rootOf(header, visited), { visited, isReverse: true });
-    return leaf?.at(-1)?.key;
+    for (const leaf of this.#leaves(this.#rootOf(header, visited), { visited, isReverse: true })) {
+      const found = leaf.findLast(matches);
+      if (found !== undefined) return found;
+    }
+    return undefined;
   }
 
   *#walk(bucket: Buffer, flags: number): Generator<BboltEntry> {

@@ -152,7 +152,8 @@ function readSettings(database: Bbolt, bucket: string): ReadonlyMap<string, Buff
   return new Map([...database.entries(bucket)].map(({ key, value }) => [key.toString(), value]));
 }
 
-function mainOf(revision: Buffer): Revision {
+/** The revision of a record of the bucket `key`. */
+export function mainOf(revision: Buffer): Revision {
   const isMarked = revision[REVISION_BYTES] === DELETION_MARK;
   const isValid =
     revision[8] === SEPARATOR && revision.length === REVISION_BYTES + Number(isMarked);

@@ -30,6 +30,14 @@ export function walOf(database: string): {
   return { wal, names: existsSync(wal) ? readdirSync(wal) : [] };
 }
 
+/**
+ * etcd keeps its next WAL segment ready under this name, and removes it when it shuts down.
+ * A `1.tmp` from a crash survives later runs, until one of them has filled a segment.
+ */
+export function spareSegmentOf(database: string): string | undefined {
+  return walOf(database).names.find((name) => /^[01]\.tmp$/.test(name));
+}
+
 /** Throws if etcd runs or has crashed. Returns whether there is a WAL to show a clean shutdown. */
 export function checkStopped(path: string): boolean {
   if (isLocked(path)) {
@@ -38,9 +46,7 @@ export function checkStopped(path: string): boolean {
     );
   }
   const { wal, names } = walOf(path);
-  // etcd keeps its next WAL segment ready under this name, and removes it when it shuts down.
-  // A `1.tmp` from a crash survives later runs, until one of them has filled a segment.
-  const spare = names.find((name) => /^[01]\.tmp$/.test(name));
+  const spare = spareSegmentOf(path);
   if (spare === undefined) return names.some((name) => name.endsWith('.wal'));
   throw new CommandError(
     `etcd is running or did not shut down cleanly (${join(wal, spare)} exists), so its last ` +
