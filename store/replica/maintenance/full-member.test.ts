@@ -153,8 +153,7 @@ t.test('single deletes do not fill a store that is nearly full', async (t) => {
     compress(leader, share);
     await fill((n) => `k${10 + n}`, 20, { keys: 100, bytes: 15 });
     await wait(3);
-    for (let n = 10; n < 30; n++) await remove(`k${n}`);
-    await wait(3);
+    for (let n = 10; n < 30; n++) await remove(`k${n}`).then(() => wait(1));
     await write(put('a'));
     await wait(10);
     t.same([warnings, own().compactRevision()], [[], 0]);
@@ -165,8 +164,8 @@ t.test('single deletes do not fill a store that is nearly full', async (t) => {
 });
 
 t.test('data that barely compresses clears its alarm too', async (t) => {
-  for (const share of [0.94, 0.96, 0.98]) {
-    const { leader, wait, write, fill } = await setUp(t, 1, QUOTA);
+  for (const share of [0.93, 0.95, 0.97]) {
+    const { leader, wait, write, fill } = await setUp(t, 1, { ...QUOTA, tuning: MEMORY.tuning });
     compress(leader, share);
     await fill(() => 'k', 112, { bytes: 10_000 });
     await wait(20);

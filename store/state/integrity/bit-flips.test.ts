@@ -300,6 +300,7 @@ t.test('a single member serves beside a zeroed sector, also after a restart', as
   );
   t.ok([1, 2, 3, 4].includes(await lostKeys(store)), 'those of the block');
   await t.rejects(store.reclaimer.pass('rewrite'), { code: 'STORE_CORRUPT' });
+  await bench.apply(put('unflushed', ''));
   const tables = filesIn(directory).filter((file) => file.endsWith('.ldb'));
   await store.close();
   await engines.close();
