@@ -26,7 +26,7 @@ export const ROOM = 0.9;
 export const FILLED = 0.8;
 /** A little below {@link ROOM}, since compression and the index's pages are estimated. */
 const AIM = 0.88;
-/** Files that were never smaller than this share of their records are not rewritten for the quota. */
+/** Files that were never below this share of their records are not rewritten for the quota. */
 export const INCOMPRESSIBLE = 0.95;
 
 /** What counts against the quota: the records, or their compressed files if those are smaller. */

@@ -1,4 +1,4 @@
-/** The applied writes that the WAL still has, with a cursor that follows a state's changes. Pure. */
+/** The applied writes that the WAL has, with a cursor that follows a state's changes. Pure. */
 import { crc32 } from '../../../base/encoding/crc32';
 import type { Entry } from '../../../raft';
 import type { Command } from '../../command';
