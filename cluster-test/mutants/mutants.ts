@@ -21,6 +21,7 @@ import { PROGRESS_MUTANTS } from './progress-mutants';
 import { RAFT_MUTANTS } from './raft-mutants';
 import { READ_MUTANTS } from './read-mutants';
 import { RECOVERY_MUTANTS } from './recovery-mutants';
+import { RESTORE_MUTANTS } from './restore-mutants';
 import { RETAINED_MUTANTS } from './retained-mutants';
 import { SESSION_MUTANTS } from './session-mutants';
 import { SNAPSHOT_MUTANTS } from './snapshot-mutants';
@@ -54,6 +55,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...FILE_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...RESTORE_MUTANTS,
   ...CLIENT_MUTANTS,
   ...PROGRESS_MUTANTS,
   ...SESSION_MUTANTS,

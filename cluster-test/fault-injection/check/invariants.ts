@@ -104,6 +104,7 @@ export const INVARIANTS = {
   'two histories never merge': 15,
   'two histories are reported': 15,
   'a restore repeats no revision': 15,
+  'a write keeps its revision': 15,
   'a watch on the old cluster ends': 15,
   "two disks under a founder's name never serve in one founding": 15,
   // 16: progress

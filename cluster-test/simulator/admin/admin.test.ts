@@ -45,6 +45,9 @@ const EXPECTED = [
   'restore',
   'restoreBesideOldMember',
   'secondRestore',
+  'crashBeforeRaise',
+  'crashDuringRaise',
+  'crashAfterRaise',
 ];
 
 t.setTimeout(isLongRun ? 1_500_000 : 280_000);

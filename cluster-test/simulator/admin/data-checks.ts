@@ -9,6 +9,7 @@ import type { ProcessView, Site } from './site';
 import type { Volume } from './volume';
 
 const WRITE_EVERY_MS = 500;
+const WRITE_WITHIN_MS = 20_000;
 const READ_EVERY_MS = 2_000;
 const ALL = { start: utf8('<'), end: utf8('=') };
 
@@ -25,13 +26,38 @@ export async function writeForever(site: Site): Promise<never> {
   }
 }
 
-async function write({ origins }: Site, { replica, volume }: ProcessView): Promise<void> {
-  const key = `<key ${origins.size}>`;
-  origins.set(key, volume);
+/** Writes a new key through one member. */
+export async function write(site: Site, { replica, volume }: ProcessView): Promise<void> {
+  const key = `<key ${site.origins.size}>`;
+  site.origins.set(key, volume);
   const result = await replica?.kv
     .optimisticPut(utf8(key), utf8(''), 0 as Revision)
     .catch(ignoreStoreError);
-  if (result?.succeeded === true) volume.acknowledged.push(key);
+  if (result?.succeeded !== true) return;
+  volume.acknowledged.push(key);
+  site.revisions.set(key, result.revision);
+  checkRevisionIsNew(site, volume, result.revision);
+}
+
+/** Waits for a write to the volume's founding that began after the call. */
+export async function untilWritten(site: Site, { founding }: Volume): Promise<void> {
+  const earlier = new Set(site.origins.keys());
+  const isWritten = (): boolean =>
+    [...founding].some(({ acknowledged }) => acknowledged.some((key) => !earlier.has(key)));
+  if (await site.until(WRITE_WITHIN_MS, isWritten)) return;
+  site.complaints.add('a repaired cluster is whole', { takesWrites: false });
+}
+
+/** Asks one member for the cluster's revision. */
+export async function readRevision(site: Site, { replica, volume }: ProcessView): Promise<void> {
+  const revision = await replica?.kv.currentRevision().catch(ignoreStoreError);
+  if (revision !== undefined) checkRevisionIsNew(site, volume, revision);
+}
+
+function checkRevisionIsNew({ complaints }: Site, volume: Volume, revision: number): void {
+  const seen = Math.max(...[...volume.founding].map((each) => each.seenBeforeRestore ?? 0));
+  if (revision > seen) return;
+  complaints.add('a restore repeats no revision', { volume: volume.name, revision, seen });
 }
 
 /** Reads each running member's own state. */
@@ -58,7 +84,7 @@ export async function auditVolumes(site: Site): Promise<void> {
 
 /** The keys of a volume that no process runs on. */
 export function keysIn(site: Site, volume: Volume): Promise<Set<string> | undefined> {
-  return openAlone(site, volume, (replica) => keysOf(replica, true));
+  return openAlone(site, volume, (replica) => keysOf(site, replica, true));
 }
 
 /** Runs a member on a network of its own. Undefined if the volume has none. */
@@ -85,16 +111,17 @@ async function openAlone<Result>(
 }
 
 /** The acknowledged writes of the member's founding that a linearizable read lacks. */
-export async function lostWrites({ replica, volume }: ProcessView): Promise<string[] | undefined> {
+export async function lostWrites(running: ProcessView): Promise<string[] | undefined> {
+  const { machine, replica, volume } = running;
   const due = acknowledgedIn(volume);
-  const keys = replica && (await keysOf(replica, false));
+  const keys = replica && (await keysOf(machine.site, replica, false));
   return keys && due.filter((key) => !keys.has(key));
 }
 
 /** False if the member serves no reads. */
 async function checkKeys(site: Site, volume: Volume, replica: Replica): Promise<boolean> {
   const due = [...volume.keys, ...volume.acknowledged];
-  const keys = await keysOf(replica, true);
+  const keys = await keysOf(site, replica, true);
   if (keys === undefined) return false;
   // After a power cut, the end of the log is applied only once a leader has confirmed it.
   const lost = due.filter((key) => !keys.has(key) && !isInFiles(volume, key));
@@ -111,8 +138,17 @@ async function checkKeys(site: Site, volume: Volume, replica: Replica): Promise<
   return true;
 }
 
-async function keysOf({ kv }: Replica, serializable: boolean): Promise<Set<string> | undefined> {
+/** Also checks their revisions, which differ between members that disagree on a raise. */
+async function keysOf(
+  { revisions, complaints }: Site,
+  { kv }: Replica,
+  serializable: boolean,
+): Promise<Set<string> | undefined> {
   const listed = await kv.list(ALL, { serializable, keysOnly: true }).catch(ignoreStoreError);
+  for (const { key, modRevision } of listed?.keyValues ?? []) {
+    const told = revisions.get(fromUtf8(key)) ?? modRevision;
+    if (told !== modRevision) complaints.add('a write keeps its revision', { told, modRevision });
+  }
   return listed && new Set(listed.keyValues.map(({ key }) => fromUtf8(key)));
 }
 

@@ -2,12 +2,11 @@
  * Volumes go back to old copies, and elect a leader with members that were down. One survivor has
  * the writes in between. When it returns, it must stop, and get nothing of the other history (R72).
  */
-import { keysIn } from './data-checks';
+import { keysIn, untilWritten } from './data-checks';
 import type { Machine } from './machine';
 import type { Site } from './site';
 import type { Volume } from './volume';
 
-const WRITE_WITHIN_MS = 20_000;
 const REPORTED_WITHIN_MS = 30_000;
 /** Until a follower has learned of a commit, and has stored that (R74). */
 const COMMIT_STORED_MS = 2_000;
@@ -69,13 +68,4 @@ async function meet(site: Site, survivor: Machine, others: readonly Machine[]): 
 function abandon(volume: Volume): Volume {
   for (const key of volume.acknowledged.splice(0)) volume.keys.add(key);
   return volume;
-}
-
-/** Waits for a write to the volume's founding that began after the call. */
-async function untilWritten(site: Site, { founding }: Volume): Promise<void> {
-  const earlier = new Set(site.origins.keys());
-  const isWritten = (): boolean =>
-    [...founding].some(({ acknowledged }) => acknowledged.some((key) => !earlier.has(key)));
-  if (await site.until(WRITE_WITHIN_MS, isWritten)) return;
-  site.complaints.add('a repaired cluster is whole', { takesWrites: false });
 }

@@ -59,6 +59,8 @@ export class Site {
   readonly routes = new Map<string, MachineView>();
   /** For each key, the volume whose member was asked to write it. */
   readonly origins = new Map<string, Volume>();
+  /** For each acknowledged key, the revision that its client was told. */
+  readonly revisions = new Map<string, number>();
   /** Without it, nothing crashes and no link is cut. */
   hasFaults = true;
   /** Only then may a member stop because its log has diverged. */

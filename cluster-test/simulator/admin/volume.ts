@@ -41,6 +41,8 @@ export class Volume {
   readonly keys = new Set<string>();
   /** The keys that its restore may have copied from another founding. */
   inherited: ReadonlySet<string> | undefined;
+  /** The highest revision that a client had seen before its restore. */
+  seenBeforeRestore: number | undefined;
   /** Whether a process has started on it while the machine had no backup with keys. */
   hasStartedWithoutBackups = false;
 
