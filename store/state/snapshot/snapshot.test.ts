@@ -299,6 +299,15 @@ t.test('a valid stream of another state or cluster is rejected', async (t) => {
   );
 });
 
+t.test('an import that has ended no longer has its check, with that index', async (t) => {
+  const { store } = await Bench.open();
+  const header = await headerOf(store);
+  const sink = new StateImport({ engine: new MemoryEngine(), clusterId: CLUSTER, header });
+  for (const part of await pieces(store, new SeededRandom('ended'))) await sink.write(part);
+  await sink.finish();
+  await t.rejects(sink.write(new Uint8Array(1)), /no piece follows the end/);
+});
+
 t.test('a record that was replaced at the source is detected', async (t) => {
   const source = await Bench.open();
   const other = await Bench.open();

@@ -2,6 +2,7 @@
  * Receives a snapshot into an empty engine. It verifies every record, and finally that they match
  * the header. The engine is not in use yet, and after a failure its owner discards it.
  */
+import { assert } from '../../../base/assert';
 import { bytesId, copyBytes } from '../../../base/encoding/bytes';
 import type { KvEngine } from '../../engine';
 import { storeError } from '../../errors';
@@ -35,7 +36,10 @@ export interface StateImportOptions {
 
 /** Verifies and writes a snapshot, piece by piece. */
 export class StateImport {
-  readonly #check: SnapshotCheck;
+  /** The decoded header. */
+  readonly header: SnapshotHeader;
+  /** Dropped at the end: the memory budget fits the old and the new index, but not a third. */
+  #check: SnapshotCheck | undefined;
   readonly #writer: BulkWriter;
   readonly #tuning: StoreTuning;
   /** Meta records are written last, so that an incomplete state cannot be opened. */
@@ -44,18 +48,15 @@ export class StateImport {
   /** Throws `STORE_INVALID` for another cluster or layout, `STORE_CORRUPT` for a bad header. */
   constructor({ engine, clusterId, header, tuning = DEFAULT_TUNING }: StateImportOptions) {
     this.#check = new SnapshotCheck(header, { buildsIndex: true, tuning });
-    checkOrigin(this.#check.header, clusterId);
+    this.header = this.#check.header;
+    checkOrigin(this.header, clusterId);
     this.#writer = new BulkWriter(engine, tuning);
     this.#tuning = tuning;
   }
 
-  /** The decoded header. */
-  get header(): SnapshotHeader {
-    return this.#check.header;
-  }
-
   /** Verifies a piece, and begins to write it. Pieces may be split anywhere. One at a time. */
   async write(piece: Uint8Array): Promise<void> {
+    assert(this.#check !== undefined, 'no piece follows the end');
     for (const { key, value } of this.#check.take(piece)) {
       if (key[0] === NAMESPACE.meta) {
         this.#meta.set(bytesId(key), { key: copyBytes(key), value: copyBytes(value) });
@@ -71,9 +72,12 @@ export class StateImport {
 
   /** Runs the final checks and makes the state durable. The engine can then be opened. */
   async finish(): Promise<void> {
-    this.#check.finish();
+    const check = this.#check;
+    assert(check !== undefined, 'an import ends once');
+    this.#check = undefined;
+    check.finish();
     const { applied } = this.header;
-    const { index, start } = this.#check;
+    const { index, start } = check;
     const position = { ...start, revision: applied.revision };
     await writeFirstIndex(this.#writer, index as KeyIndex, position, this.#tuning);
     await this.#writer.finish((batch) => {
