@@ -6,7 +6,7 @@
  * A running process cannot set a maximum size, but V8 reads its growth factors each time it grows.
  * They change only under load, because any V8 flag invalidates the code caches that a start uses.
  */
-import { constants, PerformanceObserver, type NodeGCPerformanceDetail } from 'node:perf_hooks';
+import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
 import { isMemoryScarce } from '../base/node/memory-limit';
@@ -139,7 +139,7 @@ export function fitYoungToHeap(): void {
 }
 
 function isForBuffers(collection: object): boolean {
-  const { flags } = (collection as { readonly detail: NodeGCPerformanceDetail }).detail;
+  const { flags } = (collection as { readonly detail: { readonly flags: number } }).detail;
   return (flags & constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY) !== 0;
 }
 

@@ -7,7 +7,7 @@ exports.create = () => ({
     const { code, map } = transformSync(input, {
       loader: 'ts',
       format: 'cjs',
-      target: 'node20',
+      target: 'node26',
       sourcefile: fileName,
       sourcemap: 'external',
     });

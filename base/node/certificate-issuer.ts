@@ -4,7 +4,7 @@ import {
   createPublicKey,
   generateKeyPair,
   X509Certificate,
-  type KeyPairKeyObjectResult,
+  type KeyPairExportResult,
 } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { CertificateIssuer, Chain, KeySpec } from '../ports/certificate-issuer';
@@ -75,7 +75,7 @@ function chainOf(certificates: readonly X509Certificate[]): Chain | undefined {
   return { top, intermediates: ordered.filter((each) => !each.verify(each.publicKey)).map(String) };
 }
 
-function generateKeys({ algorithm, size }: KeySpec): Promise<KeyPairKeyObjectResult> {
+function generateKeys({ algorithm, size }: KeySpec): Promise<KeyPairExportResult<object>> {
   const generate = promisify(generateKeyPair);
   switch (algorithm) {
     case 'RSA':

@@ -12,7 +12,7 @@ import {
   generateKeyPair,
   X509Certificate,
   type KeyObject,
-  type KeyPairKeyObjectResult,
+  type KeyPairExportResult,
 } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { AuthorityRequest, CertificateRequest, CertifiedKey } from './certificate-request';
@@ -100,7 +100,7 @@ export function certificateDetails(): typeof import('./certificate-details') {
   return require('./certificate-details') as typeof import('./certificate-details');
 }
 
-function generateKeys(): Promise<KeyPairKeyObjectResult> {
+function generateKeys(): Promise<KeyPairExportResult<object>> {
   return promisify(generateKeyPair)('ec', { namedCurve: 'P-256' });
 }
 

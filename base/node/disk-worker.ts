@@ -71,7 +71,7 @@ export class DiskWorker {
     );
     this.#worker.on('message', (response: WriteResponse) => this.#finish(response));
     this.#worker.on('messageerror', (error) => void this.#stop(error));
-    this.#worker.on('error', (error) => (this.#failure ??= error));
+    this.#worker.on('error', (error: Error) => (this.#failure ??= error));
     this.#worker.on('exit', () => this.#rejectAll());
     // The thread keeps the process alive only while a write is pending.
     this.#worker.unref();

@@ -6,11 +6,7 @@ import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
 import { systemCode } from './errors';
 import { requireNative } from './package-info';
 
-/** fs-native-extensions 1.5, which has no types. 1.6.0 crashes Node.js 20 when it is loaded. */
-interface Addon {
-  tryLock(fd: number, options?: { readonly shared: boolean }): boolean;
-  waitForLockSync(fd: number): void;
-}
+type Addon = typeof import('fs-native-extensions');
 
 /**
  * Opens and locks a file; undefined if it is locked already. Closing the descriptor unlocks it.

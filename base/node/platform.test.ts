@@ -76,7 +76,7 @@ t.test('a proxy sees masked frames, unless they cannot leave the machine', LINUX
     const far = connect(Number(listener.address.split(':')[1]), '127.0.0.1');
     for (const socket of [near, far]) socket.on('error', () => undefined);
     near.pipe(far).pipe(near);
-    near.on('data', (bytes) => bytes[0] === 0x82 && onFrame(bytes));
+    near.on('data', (bytes: Buffer) => bytes[0] === 0x82 && onFrame(bytes));
   });
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const maskThrough = async (host: string): Promise<number> => {

@@ -40,7 +40,7 @@ async function slowLine(to: string): Promise<{ address: string; close: () => voi
     const far = connect(Number(to.split(':')[1]), '127.0.0.1');
     ends.push(near, far);
     far.pipe(near);
-    near.on('data', (piece) => {
+    near.on('data', (piece: Buffer) => {
       near.pause();
       const pass = (at: number): void => {
         far.write(piece.subarray(at, at + 4_096));

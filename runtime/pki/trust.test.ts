@@ -1,7 +1,7 @@
 /** What each port and client trusts: intermediates as anchors, and CAs removed while connected. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createSecureServer } from 'node:http2';
+import { createSecureServer, type ServerHttp2Stream } from 'node:http2';
 import { connect as connectTcp, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -320,7 +320,7 @@ t.test('a connection ends when its own certificate expires, at either end', asyn
 
 t.test("removing its server's CA ends the open connection of the etcd client", async (t) => {
   const server = createSecureServer(tlsOf(await leaf(ours))).listen(0, '127.0.0.1');
-  server.on('stream', (stream) => stream.on('error', nothing).respond());
+  server.on('stream', (stream: ServerHttp2Stream) => stream.on('error', nothing).respond());
   await once(server, 'listening');
   t.teardown(() => void server.close());
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;

@@ -66,8 +66,10 @@ async function encodeBody(body: FetchInit['body']): Promise<string | Buffer | un
 /** A body of known length is read at once, so that an unread response holds no connection. */
 async function responseOf(incoming: IncomingMessage): Promise<Response> {
   const { statusCode: status = 0, statusMessage: statusText = '', rawHeaders } = incoming;
-  const headers: string[][] = [];
-  for (let i = 0; i < rawHeaders.length; i += 2) headers.push(rawHeaders.slice(i, i + 2));
+  const headers: [string, string][] = [];
+  for (let i = 0; i < rawHeaders.length; i += 2) {
+    headers.push(rawHeaders.slice(i, i + 2) as [string, string]);
+  }
   const isBodiless = BODILESS_STATUSES.includes(status);
   const isStream = !isBodiless && incoming.headers['content-length'] === undefined;
   const body = isStream ? streamOf(incoming) : await bufferOf(incoming);

@@ -66,7 +66,7 @@ function bundle(entryPoints: Readonly<Record<string, string>>): readonly string[
     platform: 'node',
     // A user's webpack would run a package's AMD branch, which replaces the bundle's exports.
     define: { 'define.amd': 'false' },
-    target: 'node20',
+    target: 'node26',
     format: 'cjs',
     external: EXTERNAL_PACKAGES,
     // White space is a third of a bundle. Names and short lines stay, for stack traces.

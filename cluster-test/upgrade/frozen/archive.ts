@@ -39,6 +39,6 @@ export async function unpack(name: string, folder: string): Promise<void> {
   await pipeline(
     createReadStream(archivePath(name)),
     createBrotliDecompress({ params }),
-    extract({ cwd: folder, strict: true }),
+    (input: AsyncIterable<Uint8Array>) => extract({ input, cwd: folder, strict: true }),
   );
 }

@@ -5,7 +5,7 @@
  * link name and a stream without padding, misreads sparse files and names with a newline, and
  * decompresses what it is given without a bound.
  */
-import { Header } from 'tar/header';
+import { Header } from 'tar/core/raw';
 import type { ByteReader } from './byte-reader';
 import { compressionOf } from './compression';
 

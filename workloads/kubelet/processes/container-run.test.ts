@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
 import { connect, type AddressInfo } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -146,7 +146,7 @@ t.test('an attempt speaks HTTP, HTTPS and gRPC, and stays in its container', asy
     const location = searchParams.get('to') ?? '/302';
     if (pathname !== '/silent') response.writeHead(Number(pathname.slice(1)), { location }).end();
   };
-  const grpc = createHttp2Server().on('stream', (stream) => {
+  const grpc = createHttp2Server().on('stream', (stream: ServerHttp2Stream) => {
     stream.once('data', (request: Buffer) => {
       const service = request.subarray(7).toString();
       if (service === 'absent') {
@@ -176,7 +176,7 @@ t.test('an attempt speaks HTTP, HTTPS and gRPC, and stays in its container', asy
       dialled.push(port);
       const socket = connect((servers[port - 1]!.address() as AddressInfo).port, '127.0.0.1');
       await once(socket, 'connect');
-      return Duplex.from({ readable: socket, writable: socket });
+      return Duplex.from({ readable: socket, writable: socket } as never);
     },
   };
   const get = (path: string, more: object = {}) =>

@@ -53,7 +53,7 @@ async function running(t: Test, lifetimeMs: number) {
     const { status, upgrade } = (await sim.api.send('GET', path, { headers })) as UpgradeResponse;
     t.equal(status, 101);
     const writable = new PassThrough().resume();
-    void upgrade!.serve(Duplex.from({ readable: new PassThrough(), writable }));
+    void upgrade!.serve(Duplex.from({ readable: new PassThrough(), writable } as never));
     await finished(writable);
   };
   return { sim, token, advance, streams: { log: followLog, exec } };
