@@ -210,6 +210,16 @@ function filesIn(directory: string): string[] {
     .sort();
 }
 
+/** The live tables of the sound state. A merge beside its close may have left others. */
+async function soundTables(): Promise<string[]> {
+  const tables = filesIn(join(root, 'sound')).filter((file) => file.endsWith('.ldb'));
+  const first = tables[0] as string;
+  const engines = copyWith(first, readFileSync(join(root, 'sound', first)));
+  await engines.open();
+  await engines.close();
+  return tables.filter((file) => filesIn(join(root, 'flipped')).includes(file));
+}
+
 t.setTimeout(600_000);
 
 let sound: Sound;
@@ -236,7 +246,7 @@ t.test(`${FLIPS} single bit flips are each detected or harmless`, async (t) => {
 });
 
 t.test('a bit that flips under a running member fails a read, or is harmless', async (t) => {
-  const tables = filesIn(join(root, 'sound')).filter((file) => file.endsWith('.ldb'));
+  const tables = await soundTables();
   const outcomes = new Set<FlipResult>();
   for (let flip = 0; flip < FLIPS / 2; flip++) {
     const random = new SeededRandom(`running ${flip}`);
@@ -252,7 +262,8 @@ t.test('a bit that flips under a running member fails a read, or is harmless', a
 });
 
 t.test('a table that rots under a running member is found by the next scrub', async (t) => {
-  const tables = filesIn(join(root, 'sound')).filter((file) => file.endsWith('.ldb'));
+  const tables = await soundTables();
+  t.not(tables.length, 0);
   for (const file of tables) {
     const bytes = readFileSync(join(root, 'sound', file));
     const engines = copyWith(file, bytes);
