@@ -33,7 +33,7 @@ async function largestSemiSpace(args: readonly string[], NODE_OPTIONS = ''): Pro
 t.test('the young generation of a process stops growing, unless a flag sizes it', async (t) => {
   const limited = `${MODULE}.limitHeapGrowth(); ${LOAD}`;
   const flag = '--max-semi-space-size=32';
-  // Hides the flag, so that Node.js 20 has the larger default of Node.js 24.
+  // Hides the flag, so that the size does not depend on the machine's memory.
   const size = await largestSemiSpace([flag, '-e', `process.execArgv = []; ${limited}`]);
   t.ok(size >= 12 && size < 24, `${size} MiB`);
   t.ok((await largestSemiSpace([flag, '-e', limited])) > 24, 'an argument wins');
@@ -80,7 +80,6 @@ t.test("the larger an API server's heap, the less it may grow", async (t) => {
 });
 
 t.test('scavenges free short-lived buffers', async (t) => {
-  // Without the setting, Node.js 24 frees them only in full collections.
   const program = `${MODULE}.limitHeapGrowth();
     (async () => {
       for (let turn = 0; turn < 1000; turn++) {
@@ -95,8 +94,7 @@ t.test('scavenges free short-lived buffers', async (t) => {
 });
 
 t.test('buffers count as heap only where that is large', async (t) => {
-  const program = `Object.defineProperty(process.versions, 'v8', { value: '13.6' });
-    v8.setFlagsFromString = (flag) => /global-limit/.test(flag) && console.log(flag);
+  const program = `v8.setFlagsFromString = (flag) => /global-limit/.test(flag) && console.log(flag);
     v8.getHeapSpaceStatistics = () =>
       [{ space_name: 'new_space', space_used_size: ${16 * MIB}, space_available_size: 0 }];
     ${MODULE}.limitHeapGrowth();
@@ -137,10 +135,7 @@ t.test("a replica's buffers and young generation follow its memory limit", async
 
 t.test('a replica restarts with the settings of malloc, unless that loses something', (t) => {
   const path = JSON.stringify(join(__dirname, 'malloc-tuning.js'));
-  // Node.js 20 has no `execve`, so there a child stands in for the new process.
-  const program = `process.execve ??= (file, args, env) =>
-      process.exit(child_process.spawnSync(file, args.slice(1), { env, stdio: 'inherit' }).status);
-    process.constrainedMemory = () => Number(process.env.LIMIT ?? 0);
+  const program = `process.constrainedMemory = () => Number(process.env.LIMIT ?? 0);
     require(${path}).restartWithMallocSettings(process.argv0, process.argv.slice(1));
     const { MALLOC_ARENA_MAX, MALLOC_MMAP_THRESHOLD_ } = process.env;
     console.log([process.argv[1], MALLOC_ARENA_MAX, MALLOC_MMAP_THRESHOLD_].join());`;
@@ -155,10 +150,7 @@ t.test('a replica restarts with the settings of malloc, unless that loses someth
   t.equal(run({}), process.platform === 'linux' ? 'a b,2,' : 'a b,,');
   t.equal(run({}, 'pipe'), 'a b,,', 'an inherited descriptor');
   t.equal(run({ NODE_OPTIONS: '--require node:os' }), 'a b,,', 'a preload');
-  const permission = process.allowedNodeEnvironmentFlags.has('--experimental-permission')
-    ? '--experimental-permission'
-    : '--permission';
-  const NODE_OPTIONS = `${permission} --allow-fs-read=* --no-warnings`;
+  const NODE_OPTIONS = '--permission --allow-fs-read=* --no-warnings';
   t.equal(run({ NODE_OPTIONS }), 'a b,,', 'the permission model');
   const libraries = spawnSync('ldd', [process.execPath], { encoding: 'utf8' });
   const loader = libraries.error ? undefined : /\/\S*\/ld-\S+/.exec(libraries.stdout)?.[0];

@@ -1,21 +1,20 @@
 /**
  * The settings of V8 for keelson's own processes. Most limit garbage. A replica has
- * about 30 MiB of live objects, but V8 sizes its heap for the machine: under load, Node.js 24 grows
- * the young generation to 128 MiB, and both 20 and 24 grow the old one to four times what is live.
+ * about 30 MiB of live objects, but V8 sizes its heap for the machine: under load, it grows the
+ * young generation to 64 MiB, and the old one to four times what is live.
  *
  * A running process cannot set a maximum size, but V8 reads its growth factors each time it grows.
  * They change only under load, because any V8 flag invalidates the code caches that a start uses.
  */
-import { constants, PerformanceObserver } from 'node:perf_hooks';
+import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
 import { isMemoryScarce } from '../base/node/memory-limit';
 
 const MIB = 1024 * 1024;
 const IS_NODE = !('Bun' in globalThis || 'Deno' in globalThis);
-const IS_V8_13 = process.versions.v8.startsWith('13.');
-/** See {@link collectBuffersYoung}. */
-const EARLY_SCAVENGES = '--scavenger-max-new-space-capacity-mb=4';
+/** A later V8 may have dropped a flag, and Node.js does not start with one that V8 lacks. */
+const HAS_KNOWN_FLAGS = IS_NODE && process.versions.v8.startsWith('14.');
 /**
  * Buffers start a full collection when they and the heap have grown by the heap's factor, instead
  * of after every 64 MiB. That halves the full collections under writes of large values.
@@ -23,8 +22,8 @@ const EARLY_SCAVENGES = '--scavenger-max-new-space-capacity-mb=4';
 const BUFFERS_COUNT_AS_HEAP = '--external-memory-accounted-in-global-limit';
 /** V8 caps that growth by the heap's maximum, so a smaller heap would collect as often or more. */
 const BUFFERS_HEAP_BYTES_MIN = 512 * MIB;
-/** Both generations together. Node.js 24 counts 192 MiB for the young one. */
-const SMALL_HEAP_BYTES = 384 * MIB;
+/** Both generations together. Node.js counts 96 MiB for the young one. */
+const SMALL_HEAP_BYTES = 288 * MIB;
 /** A semi-space doubles until it has this size, so it usually ends at 16 MiB. */
 const SEMI_SPACE_BYTES = 12 * MIB;
 /** For a replica. Half of this would save another 10 MiB, for 4 % more CPU under puts. */
@@ -43,13 +42,11 @@ const THREAD_LIMITS = { maxYoungGenerationSizeMb: 48, maxOldGenerationSizeMb: 2_
 
 /**
  * Under load, V8 takes some objects of a request for long-lived and allocates them in the old
- * generation, from where they keep the rest alive. Node.js does not start with a flag that V8 has
- * dropped, so only versions known to have this one get it.
+ * generation, from where they keep the rest alive.
  */
-export const API_SERVER_FLAGS: readonly string[] =
-  Number.parseInt(process.versions.node) <= 24 && IS_NODE
-    ? ['--no-allocation-site-pretenuring']
-    : [];
+export const API_SERVER_FLAGS: readonly string[] = HAS_KNOWN_FLAGS
+  ? ['--no-allocation-site-pretenuring']
+  : [];
 
 /**
  * The flags of a supervised replica. V8 has four background threads on any machine. On few cores,
@@ -88,10 +85,8 @@ export function limitHeapGrowth(): void {
     wasGrown = isGrown;
     if (limitsYoung) setFlagsFromString(`--semi-space-growth-factor=${isGrown ? 1 : 2}`);
     if (limitsOld) setFlagsFromString(`--heap-growing-percent=${scale * OLD_GROWTH_PERCENT}`);
-    if (limitsYoung && IS_V8_13) setFlagsFromString(EARLY_SCAVENGES);
-    if (limitsOld && IS_V8_13 && countsBuffers) setFlagsFromString(BUFFERS_COUNT_AS_HEAP);
+    if (limitsOld && HAS_KNOWN_FLAGS && countsBuffers) setFlagsFromString(BUFFERS_COUNT_AS_HEAP);
   }).observe({ type: 'gc' });
-  collectBuffersYoung();
 }
 
 /**
@@ -99,7 +94,6 @@ export function limitHeapGrowth(): void {
  * grow. A small one and the young one keep V8's sizes, since limits there lower the rate.
  */
 export function limitApiServerHeap(): void {
-  collectBuffersYoung();
   if (!mayLimitOld()) return;
   // With 0, V8 chooses.
   let current = 0;
@@ -113,22 +107,6 @@ export function limitApiServerHeap(): void {
 }
 
 /**
- * Lets scavenges free short-lived buffers, in a process that is not a user's program. V8 starts a
- * full collection after 64 MiB of new buffers, and a scavenge after twice its default semi-space.
- * In V8 13 (Node.js 24) that is 64 MiB too, so the full one comes first, and took almost half of a
- * backup's CPU. After the first such collection, this starts scavenges at 16 MiB instead.
- */
-export function collectBuffersYoung(): void {
-  if (!IS_V8_13 || !mayLimitYoung()) return;
-  const observer = new PerformanceObserver((list) => {
-    if (!list.getEntries().some(isForBuffers)) return;
-    observer.disconnect();
-    setFlagsFromString(EARLY_SCAVENGES);
-  });
-  observer.observe({ type: 'gc' });
-}
-
-/**
  * Stops the young generation's growth if the heap is small, in a process that is not a user's
  * program. Once the old generation has less room than two semi-spaces, V8 starts a full collection
  * as soon as the last has ended. With `--max-old-space-size=64` that began at 32 MiB of objects.
@@ -136,11 +114,6 @@ export function collectBuffersYoung(): void {
 export function fitYoungToHeap(): void {
   const isSmall = getHeapStatistics().heap_size_limit < SMALL_HEAP_BYTES;
   if (IS_NODE && isSmall && mayLimitYoung()) setFlagsFromString('--semi-space-growth-factor=1');
-}
-
-function isForBuffers(collection: object): boolean {
-  const { flags } = (collection as { readonly detail: { readonly flags: number } }).detail;
-  return (flags & constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY) !== 0;
 }
 
 function mayLimitOld(): boolean {

@@ -1,5 +1,4 @@
 /** A gRPC server that has only an error to give. */
-import type { ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 
 /** Statuses that etcd's clients do not retry. */
@@ -14,9 +13,11 @@ export function failGrpcCalls(socket: Socket, status: number, message: string): 
   };
   // Loaded late, because an embedded member has no other use for HTTP/2.
   const server = process.getBuiltinModule('node:http2').createServer();
-  server.on('stream', (stream: ServerHttp2Stream) => {
-    stream.on('error', () => undefined).resume();
-    if (!stream.closed) stream.respond(headers, { endStream: true });
+  server.on('session', (session) => {
+    session.on('stream', (stream) => {
+      stream.on('error', () => undefined).resume();
+      if (!stream.closed) stream.respond(headers, { endStream: true });
+    });
   });
   server.emit('connection', socket);
 }

@@ -1,7 +1,6 @@
 /** Progress of a long-running command. */
 import { RealClock } from '../../base/node';
 import { withExtendedTimeout } from '../../runtime/etcd/member/systemd';
-import { collectBuffersYoung } from '../../runtime/process-tuning';
 import { describeProgress, loggedProgress, type OnProgress } from '../../store/backup/progress';
 import { escapeControls } from '../../base/encoding/escape-controls';
 import { printError } from './print';
@@ -36,8 +35,6 @@ export class ProgressLine {
 export function withProgress<T>(
   run: (onProgress: OnProgress, clear: () => void) => Promise<T>,
 ): Promise<T> {
-  // These commands stream a whole store through buffers.
-  collectBuffersYoung();
   const line = new ProgressLine();
   const clock = new RealClock();
   const onProgress: OnProgress = process.stderr.isTTY

@@ -7,7 +7,7 @@ import { RealClock } from '../../../base/node';
 import { withBackupVersions } from '../../../runtime/admin/backup-versions';
 import { clusterLoad } from '../../../runtime/admin/top';
 import type { StoreAccess } from '../../../runtime/client/store-access';
-import { collectBuffersYoung, fitYoungToHeap } from '../../../runtime/process-tuning';
+import { fitYoungToHeap } from '../../../runtime/process-tuning';
 import type { Scope } from '../../../runtime/undelete/kubernetes';
 import { readingBoth } from '../../../runtime/undelete/past-kv';
 import { openRetained } from '../../../runtime/undelete/retained';
@@ -19,7 +19,6 @@ import { undelete } from './run';
 
 export async function runUndelete(key: string | undefined, flags: UndeleteFlags): Promise<void> {
   const scope = scopeOf(key, flags);
-  collectBuffersYoung();
   fitYoungToHeap();
   exitOnSignal();
   await withStoreClient(flags, 'live', async (kv, access) => {
