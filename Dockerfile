@@ -1,6 +1,6 @@
 # An image that takes the place of etcd's: see docs/store/replacing-etcd.md.
 # BASE is Debian or Ubuntu with Node.js and npm.
-ARG BASE=node:24-trixie-slim
+ARG BASE=node:26-trixie-slim
 
 FROM ${BASE} AS build
 WORKDIR /source

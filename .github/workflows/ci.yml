@@ -24,7 +24,7 @@ jobs:
       PART: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'full' || 'gate' }}
     # The tests use Debian's programs, and some mount file systems and create namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
       # The container's own files are on an overlay, which cannot hold the overlays of images.
       volumes:

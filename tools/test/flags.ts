@@ -17,7 +17,6 @@ export interface Flags {
   readonly jobs: number;
   readonly ci?: true;
   readonly gate?: true;
-  readonly newNode?: string;
   readonly grace: number;
 }
 
@@ -79,7 +78,6 @@ export function parseCommandLine(): { readonly paths: readonly string[]; readonl
         .implies({ ci: true })
         .conflicts(['area', 'changed', 'since', 'long', 'grep', 'watch']),
     )
-    .option('--new-node <program>', 'with --ci, the newer Node.js (default: this one)')
     .option('--grace <seconds>', 'with --ci, time for processes to exit', wholeNumber(0), 60)
     .parse();
   const flags = command.opts<Flags>();

@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import { listSources } from '../build/sources';
 import { areasNeededBy } from './areas';
 import { changedFiles, nextChange } from './changes';
-import { runStrictly, versionsFor } from './ci/strict';
+import { runStrictly } from './ci/strict';
 import { takeChildCpuSeconds } from './cpu-time';
 import { parseCommandLine } from './flags';
 import { selectForGate } from './gate/selection';
@@ -51,32 +51,24 @@ function selectFiles(tests: readonly string[]): readonly string[] {
   return slowestFirst(part, latestTimings());
 }
 
-/** Runs a file and prints its result. CI runs some files on two versions of Node.js. */
+/** Runs a file and prints its result. */
 async function runAndPrint(
   file: string,
   isQuick: boolean,
   stop?: AbortSignal,
-): Promise<FileResult[]> {
+): Promise<FileResult> {
   const settings = settingsFor(file, { isLong, isQuick });
   if (!flags.ci) {
     if (flags.grep !== undefined) settings.env['TAP_GREP'] = `/${flags.grep}/`;
     const result = await runFile(file, { ...settings, stop });
     if (!stop?.aborted) console.log(formatFile(result));
-    return [result];
+    return result;
   }
-  const results: FileResult[] = [];
-  for (const version of versionsFor(file)) {
-    const node = version === 'new' ? flags.newNode : undefined;
-    const result = await runStrictly(
-      file,
-      { ...settings, node },
-      { graceSeconds: flags.grace, lacksHistory: gate?.lacksHistory },
-    );
-    results.push(result);
-    const minutes = (process.uptime() / 60).toFixed(1).padStart(4);
-    console.log(`${minutes} min  ${version} Node.js  ${formatFile(result)}`);
-  }
-  return results;
+  const strictness = { graceSeconds: flags.grace, lacksHistory: gate?.lacksHistory };
+  const result = await runStrictly(file, settings, strictness);
+  const minutes = (process.uptime() / 60).toFixed(1).padStart(4);
+  console.log(`${minutes} min  ${formatFile(result)}`);
+  return result;
 }
 
 /** Returns whether the selected tests passed. `stop` ends the run without a result. */
@@ -94,7 +86,7 @@ async function runOnce(stop?: AbortSignal): Promise<boolean> {
   const quick = quickTests(tests, committed);
   const results: FileResult[] = [];
   await runQueue(files, { jobs: flags.jobs, isLong }, async (file) => {
-    if (!stop?.aborted) results.push(...(await runAndPrint(file, quick.includes(file), stop)));
+    if (!stop?.aborted) results.push(await runAndPrint(file, quick.includes(file), stop));
   });
   if (stop?.aborted) return false;
   const passed = results.filter(({ failed }) => failed === 0);

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { takeChildCpuSeconds } from './cpu-time';
 import { countTests, type TestCounts } from './results';
 import type { Timing } from './timings';
@@ -23,8 +23,6 @@ export interface FileResult extends TestCounts, Timing {
 export interface RunSettings {
   readonly env: NodeJS.ProcessEnv;
   readonly timeoutSeconds: number;
-  /** The Node.js program; by default the one that is running. */
-  readonly node?: string | undefined;
   /** Ends the file as its timeout would. */
   readonly stop?: AbortSignal | undefined;
 }
@@ -32,7 +30,7 @@ export interface RunSettings {
 /** Runs the compiled form of the source `file`, and keeps its output in `.tap/results/`. */
 export async function runFile(
   file: string,
-  { env, timeoutSeconds, node = process.execPath, stop }: RunSettings,
+  { env, timeoutSeconds, stop }: RunSettings,
 ): Promise<FileResult> {
   const log = join('.tap', 'results', file);
   mkdirSync(dirname(log), { recursive: true });
@@ -41,7 +39,7 @@ export async function runFile(
   const startMs = performance.now();
   const timeoutMs = timeoutSeconds * 1000;
   const script = join('dist', file.replace(/\.ts$/, '.js'));
-  const child = spawn(resolve(node), [join(__dirname, 'start.js'), script], {
+  const child = spawn(process.execPath, [join(__dirname, 'start.js'), script], {
     env: { ...env, TAP: '1', TAP_TIMEOUT: String(timeoutSeconds) },
     stdio: ['ignore', ...outputs],
     timeout: timeoutMs,

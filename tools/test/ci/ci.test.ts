@@ -1,6 +1,5 @@
 /** CI runs every test that is not listed, and fails on a skip or a process that is left. */
 import { spawnSync } from 'node:child_process';
-import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { listSources } from '../../build/sources';
@@ -26,10 +25,8 @@ function runCi(t: Test, scripts: Readonly<Record<string, string>>, grace: number
     'tsconfig.json': '{ "include": ["testing"] }',
     testing: { explore: files('ts') },
     dist: { testing: { explore: files('js') } },
-    node: `#!/bin/sh\nIS_NEW=1 exec '${process.execPath}' "$@"`,
   });
-  chmodSync(join(cwd, 'node'), 0o755);
-  const args = [join(__dirname, '../main.js'), '--ci', '--new-node=node', `--grace=${grace}`];
+  const args = [join(__dirname, '../main.js'), '--ci', `--grace=${grace}`];
   return spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
 }
 
@@ -92,12 +89,8 @@ t.test('a skip and a detached process fail their files and the run', onLinux, (t
   t.end();
 });
 
-t.test('each file gets its Node.js, and its processes get time to exit', onLinux, (t) => {
-  const scripts = {
-    lingers: detach('setTimeout(() => {}, 500)'),
-    quick: `if (!process.env.IS_NEW) line = 'not ok 1'`,
-    'search.long': `if (process.env.IS_NEW) line = 'not ok 1'`,
-  };
-  t.match(runCi(t, scripts, 120), { status: 0, stdout: /\n3 passed, 0 failed/ });
+t.test("a file's processes get time to exit", onLinux, (t) => {
+  const scripts = { lingers: detach('setTimeout(() => {}, 500)') };
+  t.match(runCi(t, scripts, 120), { status: 0, stdout: /\n1 passed, 0 failed/ });
   t.end();
 });

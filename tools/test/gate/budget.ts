@@ -1,5 +1,4 @@
 /** The gate's time on two cores of a 2 GHz Xeon, and how much of it each test file takes. */
-import { versionsFor } from '../ci/strict';
 import { isAlone, isSensitive } from '../queue';
 import { timingOf } from '../select';
 import type { Timings } from '../timings';
@@ -27,5 +26,5 @@ export function costOf(file: string, timings: Timings): number {
   const { seconds, cpuSeconds } = timingOf(file, timings);
   // A sensitive file leaves one job idle.
   const jobs = isAlone(file) ? JOBS : isSensitive(file) ? 2 : 1;
-  return Math.max(cpuSeconds / CORES, (seconds * jobs) / JOBS) * versionsFor(file).length;
+  return Math.max(cpuSeconds / CORES, (seconds * jobs) / JOBS);
 }

@@ -91,12 +91,11 @@ t.test('a group is due after a change of its files, or of what they depend on', 
   t.end();
 });
 
-t.test('a file costs its share of the cores or of the queue, on each Node.js', (t) => {
+t.test('a file costs its share of the cores or of the queue', (t) => {
   const cost = (file: string, seconds: number, cpuSeconds: number) =>
     costOf(file, new Map([[file, { seconds, cpuSeconds }]]));
   t.equal(cost('a', 30, 22), 11);
   t.equal(cost('a', 30, 18), 10);
-  t.equal(cost('base/a', 30, 18), 20);
   t.equal(cost('testing/explore/a.long.test.ts', 30, 18), 20);
   t.equal(cost('cluster-test/long-turns/a', 30, 18), 30);
   t.end();
