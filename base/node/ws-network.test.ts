@@ -1,5 +1,5 @@
 /** WebSockets as a `Network`: the shared suite over TLS and plain, and what is special to TLS. */
-import { connect } from 'node:net';
+import { isIP, connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { networkConformance, type NetworkUnderTest } from '../ports/network-conformance';
 import type { CloseReason, Link } from '../ports/network';
@@ -26,8 +26,8 @@ async function identity(authority: CertifiedKey, names: readonly string[]): Prom
   const pair = await issueCertificate(authority, {
     commonName: names[0] ?? '',
     organizations: [],
-    dnsNames: names,
-    ipAddresses: [],
+    dnsNames: names.filter((name) => isIP(name) === 0),
+    ipAddresses: names.filter((name) => isIP(name) !== 0),
     usages: ['server', 'client'],
     validDays: 1,
     nowMs: Date.now(),
@@ -99,6 +99,15 @@ t.test('plain WebSockets', (t) => {
 t.test('WebSockets with certificates on both sides (N1)', async (t: Test) => {
   const own = await identity(await newAuthority(), ['replica-1', PEER_NAME]);
   networkConformance(t, () => underTest(mutualTls(own)));
+});
+
+t.test('the name that a server must have may be an IP address', async (t) => {
+  const own = await identity(await newAuthority(), ['replica-1', PEER_NAME, '10.0.0.1']);
+  const opensFor = async (peerName: string) => {
+    const client = new WsNetwork({ security: { kind: 'tls', identity: own, peerName } });
+    return (await dialOnce(new WsNetwork({ security: mutualTls(own) }), client)).opened;
+  };
+  t.same([await opensFor('10.0.0.1'), await opensFor('10.0.0.2')], [true, false]);
 });
 
 t.test('each end knows the verified names of the other (N1)', async (t) => {

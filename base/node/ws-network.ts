@@ -29,7 +29,7 @@ import type {
   Network,
   Protocol,
 } from '../ports/network';
-import { chainOf, nextExpiryMs, trustAnchors, withoutExpired } from '../tls';
+import { chainOf, nextExpiryMs, trustAnchors, verifiedAs, withoutExpired } from '../tls';
 import { isLoopback } from './address';
 import { checkAlternativeNames } from './alternative-names';
 import type { ConnectionLimit } from './connection-limit';
@@ -291,24 +291,20 @@ export class WsNetwork implements Network {
       minVersion: 'TLSv1.3',
       ciphers: rules?.ciphers,
     });
+    const check: typeof checkServerIdentity = (host, shown) => {
+      const reason = rules?.checkCertificate?.(
+        new X509Certificate(shown.raw),
+        chainOf(shown)
+          .slice(1)
+          .map((der) => new X509Certificate(der)),
+      );
+      if (reason !== undefined) return new Error(reason);
+      return (rules?.ignoresCommonName ? checkAlternativeNames : checkServerIdentity)(host, shown);
+    };
     return {
       secureContext: this.#secureContext,
-      // Node checks the certificate's names against `servername`, whatever address was dialled.
-      ...(peerName !== undefined && { servername: peerName }),
       rejectUnauthorized: rules?.isServerUnverified !== true,
-      checkServerIdentity: (host, shown) => {
-        const reason = rules?.checkCertificate?.(
-          new X509Certificate(shown.raw),
-          chainOf(shown)
-            .slice(1)
-            .map((der) => new X509Certificate(der)),
-        );
-        if (reason !== undefined) return new Error(reason);
-        return (rules?.ignoresCommonName ? checkAlternativeNames : checkServerIdentity)(
-          host,
-          shown,
-        );
-      },
+      ...(peerName === undefined ? { checkServerIdentity: check } : verifiedAs(peerName, check)),
     };
   }
 

@@ -320,7 +320,9 @@ async function withCertificates(t: Test): Promise<(name: string) => Promise<Etcd
     const own = pair.key;
     const certificate = pair.certificate;
     const files = [root, own, certificate].map((text) => Buffer.from(text));
-    const caller = new EtcdCaller(member.address, credentials.createSsl(...files));
+    // Node allows no IP address as the server name.
+    const target = member.address.replace('127.0.0.1', 'localhost');
+    const caller = new EtcdCaller(target, credentials.createSsl(...files));
     callers.push(caller);
     return caller;
   };

@@ -12,7 +12,10 @@ import { linesOf, sendRequest } from '../../../base/node/http-request';
 /** An API server and the credentials for it. */
 export interface ControlTarget {
   readonly url: string;
-  readonly tls: Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>;
+  readonly tls: Pick<
+    AgentOptions,
+    'ca' | 'cert' | 'key' | 'servername' | 'checkServerIdentity' | 'rejectUnauthorized'
+  >;
   readonly token?: string | undefined;
   /** Sent with every request, to impersonate a user. */
   readonly headers?: Readonly<Record<string, string[]>>;

@@ -69,6 +69,10 @@ t.test('a kubeconfig is read as client-go reads it', (t) => {
     find(withUser('token: a', 'insecure-skip-tls-verify: yes')).tls.rejectUnauthorized,
     false,
   );
+  const { tls } = find(withUser('token: a', 'tls-server-name: 10.0.0.1'));
+  const shown = { subject: {}, subjectaltname: 'IP Address:10.0.0.1' } as never;
+  t.equal(tls.servername, '', 'TLS cannot send an address as the name');
+  t.equal(tls.checkServerIdentity!('127.0.0.1', shown), undefined);
   const as = 'as: alice, as-uid: "1", as-groups: [a, b], as-user-extra: { x.io/scope: [c] }';
   t.strictSame(find(withUser(`token: a, ${as}`)).headers, {
     'impersonate-user': ['alice'],

@@ -28,7 +28,9 @@ export function accessTo(cluster: ProcessCluster): readonly Access[] {
     certChain: read('store-client.crt'),
     privateKey: read('store-client.key'),
   };
-  return endpointsOf(cluster).map((hosts) => ({ hosts, credentials }));
+  // gRPC sends the host as the server's name, which Node.js refuses for an IP address.
+  const named = endpointsOf(cluster).map((url) => url.replace('127.0.0.1', 'localhost'));
+  return named.map((hosts) => ({ hosts, credentials }));
 }
 
 /** Kills the supervisor and all its processes at once. */

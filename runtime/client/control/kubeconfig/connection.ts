@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { JsonObject } from '../../../../apiserver/machinery/object';
-import { trustAnchors } from '../../../../base/tls';
+import { trustAnchors, verifiedAs } from '../../../../base/tls';
 import type { ControlTarget } from '../client';
 import { execCredentials, type Credentials } from './exec-plugin';
 import type { Section } from './section';
@@ -36,7 +36,7 @@ export function connectionOf(entries: ContextEntries): ControlTarget {
     throw new Error(`server "${url}" is not an https URL`);
   }
   const headers = impersonationHeaders(user);
-  const servername = cluster.text('tls-server-name');
+  const serverName = cluster.text('tls-server-name');
   const authority = pemOf(cluster, 'certificate-authority', entries);
   const rejectUnauthorized = !cluster.flag('insecure-skip-tls-verify');
   // The connection is direct. Without the proxy, the same address may be another server.
@@ -45,7 +45,13 @@ export function connectionOf(entries: ContextEntries): ControlTarget {
   }
   const { token, cert, key } = credentialsOf(entries, authority);
   const ca = authority === undefined ? undefined : trustAnchors(authority, Date.now());
-  const tls = { ca, cert, key, rejectUnauthorized, ...(servername !== '' && { servername }) };
+  const tls = {
+    ca,
+    cert,
+    key,
+    rejectUnauthorized,
+    ...(serverName !== '' && verifiedAs(serverName)),
+  };
   return { url, tls, token, headers };
 }
 
