@@ -1,10 +1,9 @@
 /** Supervises loops that run for their owner's lifetime, and reports any failure to the owner. */
-import { deferred } from '../base/async/deferred';
 
 /** Loops that are awaited together. */
 export class Background {
   readonly #loops: Promise<void>[] = [];
-  readonly #ended = deferred();
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor() {
     // Not an unhandled rejection: run() and close() report the failure.

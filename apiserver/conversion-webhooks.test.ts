@@ -1,6 +1,5 @@
 /** Conversion webhooks through the whole API. `diff:kubernetes` compares them with upstream. */
 import t from 'tap';
-import { deferred } from '../base/async/deferred';
 import { utf8 } from '../base/encoding/bytes';
 import { objectAt, objectsAt, textAt } from './machinery/fields';
 import { BROKEN_CONVERTERS, withObjects } from './test-support/broken-converters';
@@ -98,7 +97,7 @@ t.test('K6: a watch misses no write that follows its 200, whatever serves it', a
 t.test('K71: a watch gives up its seat while its first conversion hangs', async (t) => {
   const { v1, v2, widget, respond } = await install();
   await api.post(v1, widget('v1', 'a'));
-  const released = deferred();
+  const released: PromiseWithResolvers<void> = Promise.withResolvers();
   respond(({ json }) => released.promise.then(() => convertWidgets(json)));
   const watch = await api.watch(`${v2}?watch=1`, {
     headers: { 'x-user': 'system:node:a,system:nodes' },

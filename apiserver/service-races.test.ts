@@ -3,7 +3,6 @@
  * servers crash at each write. Then every revision of the store is checked.
  */
 import t from 'tap';
-import { deferred } from '../base/async/deferred';
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { ciphers } from '../base/node';
 import { SeededRandom } from '../base/ports/random';
@@ -255,7 +254,7 @@ t.test('a Service of the type ExternalName holds no node port, even if it names 
 t.test('concurrent creates on one server draw different values', async (t) => {
   const api = await startTestApi(t, DUAL_STACK);
   let writes = 0;
-  const allSent = deferred();
+  const allSent: PromiseWithResolvers<void> = Promise.withResolvers();
   const counting = serverBeside(t, api, (send) => {
     if (++writes === 60) allSent.resolve();
     return allSent.promise.then(send);

@@ -4,7 +4,6 @@ import fc from 'fast-check';
 import t from 'tap';
 import { assert, InvariantError } from './assert';
 import { BoundedQueue } from './async/bounded-queue';
-import { deferred } from './async/deferred';
 import { compareBytes, keyAfter, prefixRangeEnd, utf8 } from './encoding/bytes';
 import { pureCrc32 } from './encoding/crc32';
 import { hexIdFromBytes, hexIdToBytes, isHexId, NO_ID, randomHexId } from './encoding/hex-id';
@@ -175,17 +174,4 @@ t.test('a backoff doubles from its first wait, and stays at its maximum', (t) =>
   const waits = [0, 1, 2, 3, 5_000].map((doublings) => backoff({ first: 50, max: 250 }, doublings));
   t.same(waits, [50, 100, 200, 250, 250]);
   t.end();
-});
-
-t.test('a deferred promise settles once, and without an extra microtask', async (t) => {
-  const { promise, resolve, reject } = deferred<string>();
-  const order: string[] = [];
-  void promise.then((value) => order.push(value));
-  resolve('first');
-  reject(new Error('too late'));
-  await Promise.resolve().then(() => order.push('second'));
-  t.same(order, ['first', 'second']);
-  const failing = deferred();
-  failing.reject(new Error('failed'));
-  await t.rejects(failing.promise, { message: 'failed' });
 });

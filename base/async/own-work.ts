@@ -2,7 +2,6 @@
  * Lets callers wait until the scheduler has run the server's own work. The wait is limited by a
  * count of steps and not by time, so what is done by then does not depend on the machine's load.
  */
-import { deferred } from './deferred';
 
 interface Wait {
   readonly ended: Promise<void>;
@@ -21,7 +20,7 @@ export class OwnWork {
   /** Later callers join the first one's wait, so all go on in the order of their arrival. */
   whenEnded(stepsMax: number): Promise<void> | undefined {
     if (this.#wait === undefined && this.waiting > 0 && !this.#isLarge) {
-      const { promise: ended, resolve: end } = deferred();
+      const { promise: ended, resolve: end }: PromiseWithResolvers<void> = Promise.withResolvers();
       this.#wait = { ended, end, stepsLeft: stepsMax };
     }
     return this.#wait?.ended;

@@ -18,7 +18,6 @@ import {
 } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { assert } from '../assert';
-import { deferred } from '../async/deferred';
 import type { KeelsonError } from '../error';
 import { isError } from '../is-error';
 import type { Cancel, Clock } from '../ports/clock';
@@ -111,7 +110,7 @@ export class HeldDirectory {
 
   /** Rejects soon after a loss, unless the directory is closed first. It need not be awaited. */
   whenLost(clock: Clock): Promise<never> {
-    const { promise, reject } = deferred<never>();
+    const { promise, reject } = Promise.withResolvers<never>();
     this.watch(clock, reject);
     promise.catch(() => undefined);
     return promise;

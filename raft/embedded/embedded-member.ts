@@ -5,7 +5,6 @@
  *   running --removed, or a failure-----------------------> closed
  */
 import { abortable } from '../../base/async/abortable';
-import { deferred } from '../../base/async/deferred';
 import { hasCode } from '../../base/error';
 import { delay, type Cancel } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
@@ -43,7 +42,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
   #founding: Promise<void> | undefined;
   /** Set until the member has checked whether it was started without a quorum. */
   #cancelQuorumCheck: Cancel | undefined;
-  readonly #ending = deferred<Ending>();
+  readonly #ending = Promise.withResolvers<Ending>();
   #state: 'running' | 'failed' | Ending = 'running';
 
   /** Restores the program's state, listens, and starts to dial. It does not wait for a leader. */

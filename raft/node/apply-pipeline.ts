@@ -9,7 +9,6 @@
  * commit could not elect a leader without it (R54).
  */
 import { assert } from '../../base/assert';
-import { deferred } from '../../base/async/deferred';
 import { mark } from '../../base/mark';
 import {
   decodeConfChange,
@@ -64,7 +63,7 @@ export class ApplyPipeline {
   #isPaused = false;
   #isHeld = false;
   #isStopped = false;
-  readonly #stopped = deferred();
+  readonly #stopped: PromiseWithResolvers<void> = Promise.withResolvers();
   /** The call in progress, if it had to wait. */
   #run: Promise<void> | undefined;
 

@@ -3,7 +3,6 @@
  * append and one promise, so a proposal under load costs no promise chain of its own.
  */
 import { assert, assertNever } from '../../base/assert';
-import { deferred, type Deferred } from '../../base/async/deferred';
 import type { Proposal, ProposeResult } from '../core';
 import { raftError, type RaftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';
@@ -17,7 +16,7 @@ const GROUP_PROPOSALS_MAX = RAFT_LIMITS.entriesPerMessageMax;
 interface Group {
   readonly proposals: Proposal[];
   bytes: number;
-  readonly outcome: Deferred;
+  readonly outcome: PromiseWithResolvers<void>;
 }
 
 /** Collects proposals between turns. */
@@ -49,7 +48,7 @@ export class ProposalQueue {
       group.bytes + data.length > GROUP_BYTES_MAX ||
       group.proposals.length >= GROUP_PROPOSALS_MAX;
     if (group === undefined || isFull) {
-      group = { proposals: [], bytes: 0, outcome: deferred() };
+      group = { proposals: [], bytes: 0, outcome: Promise.withResolvers() };
       this.#groups.push(group);
     }
     group.proposals.push({ kind: 'normal', data });

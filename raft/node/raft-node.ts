@@ -14,7 +14,6 @@
  * R95): silent continuation is divergence.
  */
 import { whenAborted } from '../../base/async/abortable';
-import { deferred } from '../../base/async/deferred';
 import { oncePerMicrotask } from '../../base/async/once-per-microtask';
 import { toError } from '../../base/thrown';
 import type { ConfChange, ConfState, Entry, Index, MemberId } from '../core';
@@ -59,7 +58,7 @@ export class RaftNode {
   readonly #catchUp: CatchUp;
   readonly #leadership: Readonly<LeadershipWatch>;
   readonly #disk: DiskHealth;
-  readonly #failed = deferred<never>();
+  readonly #failed = Promise.withResolvers<never>();
   readonly #outbox: Message[] = [];
   readonly #scheduleTurn = oncePerMicrotask(() => this.#turn());
   #state: 'created' | 'running' | 'closed' = 'created';

@@ -1,6 +1,5 @@
 /** Goal: the log keeps the entries that will follow a snapshot, also before that is taken. */
 import t from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import type { MemberId, Term } from '../core';
@@ -11,7 +10,7 @@ import type { AnyStateMachine } from './state-machine';
 const PEER = '0000000000000002' as MemberId;
 
 t.test('a snapshot that is slow to take holds the log at the durable index (R40)', async (t) => {
-  const taken = deferred<never>();
+  const taken = Promise.withResolvers<never>();
   const stateMachine = { durableAppliedIndex: () => 7, snapshot: () => taken.promise };
   const sender = new SnapshotSender({
     stateMachine: stateMachine as unknown as AnyStateMachine,

@@ -8,7 +8,6 @@
  * resume at the receiver's position, since the snapshot is read only once, front to back.
  */
 import { assert } from '../../base/assert';
-import { deferred } from '../../base/async/deferred';
 import type { TokenBucket } from '../../base/async/token-bucket';
 import { backoff } from '../../base/backoff';
 import type { Cancel, Clock } from '../../base/ports/clock';
@@ -49,7 +48,7 @@ const STUCK_FACTOR = 5;
 /** Streams one snapshot to one member. */
 export class SnapshotSource {
   readonly #options: SnapshotSourceOptions;
-  readonly #result = deferred<SnapshotSendResult>();
+  readonly #result = Promise.withResolvers<SnapshotSendResult>();
   /** Resolves when the stream ends. */
   readonly result: Promise<SnapshotSendResult>;
   #isOver = false;

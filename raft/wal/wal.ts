@@ -9,7 +9,6 @@
  */
 import { isNoSpace } from '../../base/no-space';
 import { assert } from '../../base/assert';
-import { deferred } from '../../base/async/deferred';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Disk } from '../../base/ports/disk';
 import type { FaultPoint } from '../../base/ports/fault-point';
@@ -152,7 +151,7 @@ export class Wal {
       options.firstSegmentBytes ?? segmentBytes,
     );
     this.#files = new SegmentFiles({ disk, directory, segmentBytes, initialBytes, ...points });
-    const { promise: whenFailed, resolve: fail } = deferred<unknown>();
+    const { promise: whenFailed, resolve: fail } = Promise.withResolvers<unknown>();
     this.whenFailed = whenFailed;
     const shared = { files: this.#files, disk, directory, clock, logger };
     const { logId } = this.identity;

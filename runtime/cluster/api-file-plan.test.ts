@@ -2,7 +2,6 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import t, { type Test } from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { SETTINGS_FILE } from '../data-dir/settings-file';
 import { planApiFiles } from './api-file-plan';
 import { planBackups } from './backups/backup-plan';
@@ -102,7 +101,7 @@ t.test('a cluster gives its API server the flags of an earlier start', async (t)
   const { dataDir, all } = open(t);
   const options = { ...LOCAL_DEFAULTS, dataDir, replicas: 1 };
   await (await prepareCluster({ ...options, ...all })).close();
-  const launched = deferred<readonly string[]>();
+  const launched = Promise.withResolvers<readonly string[]>();
   const cluster = await prepareCluster(options, {
     start: (spec, events) => {
       if (spec.role === 'apiserver') launched.resolve(spec.args());

@@ -1,6 +1,5 @@
 /** The MVCC store of an in-memory server, with bulk access that bypasses the API. */
 import type { WhenPopulated } from '../../apiserver/controllers';
-import { deferred } from '../../base/async/deferred';
 import type { Flow } from '../../base/async/scheduler';
 import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
@@ -39,7 +38,7 @@ export class MemoryStore {
       store === undefined ? undefined : store.#scanTurn();
     const engine =
       original === undefined ? new MemoryEngine({ turn }) : await original.#forkEngine({ turn });
-    const { promise: failed, reject: fail } = deferred<never>();
+    const { promise: failed, reject: fail } = Promise.withResolvers<never>();
     const local = await openLocalStore({
       engine,
       clock: context.clock,

@@ -4,7 +4,6 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { utf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
 import { pollUntil, turnUntil, withTimeout } from '../../base/test-support/wait';
@@ -58,7 +57,7 @@ t.test('a start that waits for a peer stops when its directory is replaced (S70)
   const own = join(common.dataDir, 'm0');
   rmSync(join(own, 'state', 'CURRENT-STATE'));
 
-  const waiting = deferred();
+  const waiting: PromiseWithResolvers<void> = Promise.withResolvers();
   const warn = (message: string): void => {
     if (message.startsWith('waiting for a healthy peer')) waiting.resolve();
   };

@@ -3,7 +3,6 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { get } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { WsNetwork } from '../../base/node';
@@ -218,14 +217,14 @@ t.test(
   '`defragmented` is logged only if no file has the value, and no copy was put aside',
   async (t) => {
     const dataDir = join(directory, 'copies');
-    let line = deferred<unknown>();
+    let line = Promise.withResolvers<unknown>();
     const log = (message: string, fields?: LogFields): void => {
       if (/defragmented|erased/.test(message)) line.resolve(fields?.['paths'] ?? message);
     };
     const options = { name: 'm0', dataDir, members: await planMembers(1), insecurePlaintext: true };
     const { replica } = await startMember(t, options, { ...nullLogger, info: log, warn: log });
     const erase = async (): Promise<unknown> => {
-      line = deferred();
+      line = Promise.withResolvers();
       await replica.kv.retained.erase();
       return line.promise;
     };

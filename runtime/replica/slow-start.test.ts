@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
 import type { Acceptor, Link, Network } from '../../base/ports/network';
 import { reserveAddress } from '../../base/test-support/free-ports';
@@ -137,7 +136,7 @@ t.test('a member that waits for a peer to rebuild from is alive, and clients wai
   for (const member of both) await member.close();
   writeFileSync(join(dataDir, 'm0/state/CURRENT-STATE'), 'damaged');
 
-  const step = deferred<unknown>();
+  const step = Promise.withResolvers<unknown>();
   const info = (message: string, fields?: LogFields): void => {
     if (message === 'still starting') step.resolve(fields?.['step']);
   };

@@ -2,7 +2,6 @@
  * Watches for deletes while the command runs. A condition cannot tell a key that stayed absent from
  * one that was written and deleted again, nor does it protect a key once that is restored.
  */
-import { deferred } from '../../base/async/deferred';
 import { bytesId } from '../../base/encoding/bytes';
 import type { KeyRange, Kv, KvWatch, Revision } from '../../store';
 
@@ -13,7 +12,7 @@ export class LaterDeletes {
   readonly #watch: KvWatch;
   #seenRevision = 0;
   #hasEnded = false;
-  #advanced = deferred();
+  #advanced: PromiseWithResolvers<void> = Promise.withResolvers();
 
   /** The caller must close it. */
   constructor(kv: Pick<Kv, 'watch'>, range: KeyRange, revision: number) {
@@ -50,7 +49,7 @@ export class LaterDeletes {
           this.ids.set(bytesId(keyValue.key), keyValue.modRevision);
         }
         this.#advanced.resolve();
-        this.#advanced = deferred();
+        this.#advanced = Promise.withResolvers();
       }
     } finally {
       this.#hasEnded = true;

@@ -7,7 +7,6 @@
  * The first source that has a key's deletion has its last value. A hole leaves the keys that the
  * next backup ends with, and that are gone. What else happened in it cannot be known.
  */
-import { deferred } from '../../base/async/deferred';
 import { bytesId } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
@@ -202,8 +201,8 @@ async function* whileOpen(
   path: string,
   read: (backup: BackupVersions) => AsyncIterable<Version>,
 ): AsyncGenerator<Version> {
-  const opened = deferred<BackupVersions>();
-  const done = deferred();
+  const opened = Promise.withResolvers<BackupVersions>();
+  const done: PromiseWithResolvers<void> = Promise.withResolvers();
   const closed = open(path, (backup) => {
     opened.resolve(backup);
     return done.promise;

@@ -4,7 +4,6 @@
  * reads its key before the release. The revocation could not tell: if its response is lost, its
  * repetition finds the lease gone.
  */
-import { deferred, type Deferred } from '../../base/async/deferred';
 import { hasCode } from '../../base/error';
 import { delay, type Clock } from '../../base/ports/clock';
 import { isStoreError, type StoreError } from '../errors';
@@ -31,7 +30,7 @@ interface SectionLease {
 export class Section {
   readonly lease: SectionLease;
   readonly key: Uint8Array | undefined;
-  readonly finished: Deferred = deferred();
+  readonly finished: PromiseWithResolvers<void> = Promise.withResolvers();
   /** This client has deleted the lock's key, or revoked its lease. */
   isGivenUp = false;
   readonly #lock: HeldLock;

@@ -13,7 +13,6 @@ import {
   type Rule,
 } from '../../base/arguments/check-fields';
 import { abortable } from '../../base/async/abortable';
-import { deferred } from '../../base/async/deferred';
 import { prepareRejections } from '../../base/async/rejections';
 import type { KeyValue } from '../kv';
 import {
@@ -167,7 +166,8 @@ class WebLockRequests {
 
   async #acquire(request: Request): Promise<Claim | undefined> {
     const earlier = this.#joined;
-    const { promise: own, resolve: admitNext } = deferred();
+    const { promise: own, resolve: admitNext }: PromiseWithResolvers<void> =
+      Promise.withResolvers();
     this.#joined = earlier.then(() => own);
     const { lease, claim } = await onLockLease(this.#host, request, async (lease) => {
       await abortable(earlier, lease.signal);

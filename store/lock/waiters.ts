@@ -5,7 +5,6 @@
  */
 import { assert } from '../../base/assert';
 import { abortable } from '../../base/async/abortable';
-import { deferred, type Deferred } from '../../base/async/deferred';
 import { ABORTED } from '../../base/async/shared-abort';
 import { firstEntry, OLDEST_FIRST, type FirstEntry } from './observe';
 import {
@@ -77,7 +76,7 @@ class QueueReader {
   readonly #logger: QueueLogger | undefined;
   readonly #closed = new AbortController();
   /** Oldest first. */
-  readonly #waiting: (Deferred & { readonly revision: number })[] = [];
+  readonly #waiting: (PromiseWithResolvers<void> & { readonly revision: number })[] = [];
   /** No entry that was created before this revision is left. */
   #reached = 0;
   #isReading = false;
@@ -92,7 +91,8 @@ class QueueReader {
   async reach({ createRevision: revision }: QueueEntry, signal: AbortSignal): Promise<void> {
     if (revision <= this.#reached) return;
     const waiting = this.#waiting;
-    const waiter = { ...deferred(), revision };
+    const reached: PromiseWithResolvers<void> = Promise.withResolvers();
+    const waiter = { ...reached, revision };
     waiting.splice(waiting.findLastIndex((each) => each.revision < revision) + 1, 0, waiter);
     if (!this.#isReading) void this.#read();
     await abortable(waiter.promise, signal).catch((error: unknown) => {

@@ -1,6 +1,5 @@
 /** A member that knows its state to be incomplete serves no client, and its peers name one that cannot know. */
 import t from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { utf8 } from '../../base/encoding/bytes';
 import { realCredentials } from '../../base/node';
 import { delay } from '../../base/ports/clock';
@@ -294,7 +293,7 @@ for (const mishap of ['broken transfer', 'slow installation']) {
     const others = founders.slice(0, 2);
     await simulator.runFor(3_000);
     for (let i = 0; i < 50; i++) await run(kv.optimisticPut(utf8(`k${i}`), key, 0 as Revision));
-    const installation = deferred();
+    const installation: PromiseWithResolvers<void> = Promise.withResolvers();
     late.faults = (step) => (step === 'installBeforeSwitch' ? installation.promise : undefined);
     await cluster.start(late);
     const replica = late.replica!;

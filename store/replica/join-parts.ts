@@ -1,5 +1,4 @@
 /** The parts of a replica, joined around its opened log and state. */
-import { deferred } from '../../base/async/deferred';
 import { nullLogger } from '../../base/ports/logger';
 import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId } from '../../raft';
 import { MemberPeers, peersOf } from '../../raft/service';
@@ -52,11 +51,11 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { state, wal, clientUrls, keys, evidence, provisional } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
-  const { promise: failed, reject: fail } = deferred<never>();
+  const { promise: failed, reject: fail } = Promise.withResolvers<never>();
   // `run` reports the failure, even one that occurs before it is called.
   failed.catch(() => undefined);
   const applier = new Applier(state);
-  const { promise: removed, resolve: leave } = deferred();
+  const { promise: removed, resolve: leave }: PromiseWithResolvers<void> = Promise.withResolvers();
   const isRemovedMember = (id: MemberId): boolean => state.current.members().removed.has(id);
   const namesMembers = config.isMutuallyAuthenticated === true;
   const withdrawals =

@@ -1,6 +1,5 @@
 /** The stored index: when it is written, and that a start is right with it and without (S76). */
 import t, { type Test } from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { observeMarks } from '../../base/mark';
 import type { CommandBody } from '../command';
 import { MemoryEngine, readAll } from '../engine';
@@ -324,8 +323,8 @@ t.test('an index that is ahead of a failed batch is never stored', async (t) => 
 });
 
 t.test('a replaced state ends its storing, and writes no more', async (t) => {
-  const reached = deferred<undefined>();
-  const resumed = deferred<undefined>();
+  const reached = Promise.withResolvers<undefined>();
+  const resumed = Promise.withResolvers<undefined>();
   const faults = (step: string) => {
     if (step !== 'indexBeforeBatch') return undefined;
     reached.resolve(undefined);

@@ -1,7 +1,6 @@
 /** When compacted history is removed: behind its readers, and behind the stored index. */
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { fromUtf8 } from '../../base/encoding/bytes';
 import type { CommandBody } from '../command';
 import { readAll } from '../engine';
@@ -165,8 +164,8 @@ t.test('on a tight disk, removal drops the stored index instead (S76)', async (t
 });
 
 t.test('removal that meets the first index while it is stored keeps it', async (t) => {
-  const reached = deferred<undefined>();
-  const resumed = deferred<undefined>();
+  const reached = Promise.withResolvers<undefined>();
+  const resumed = Promise.withResolvers<undefined>();
   const { engine, bench, store } = await open();
   await bench.apply(compact(3));
   const room = store.flusher.room.bind(store.flusher);

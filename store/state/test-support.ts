@@ -1,5 +1,4 @@
 /** A state store on a memory engine with a counter of entries, for the tests of this folder. */
-import { deferred } from '../../base/async/deferred';
 import { utf8, fromUtf8, keyAfter } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { installNativeCrc32 } from '../../base/node/native-crc32';
@@ -150,7 +149,7 @@ export class ReadCounter extends MemoryEngine {
 
   /** The next scan or `getMany` returns nothing until the result is called. */
   stallNextRead(): () => void {
-    const { promise, resolve } = deferred<undefined>();
+    const { promise, resolve } = Promise.withResolvers<undefined>();
     this.#nextStall = promise;
     return () => resolve(undefined);
   }

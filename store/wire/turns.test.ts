@@ -1,7 +1,6 @@
 /** What a member keeps for the turns of its clients, and when they stop waiting. */
 import { createHook } from 'node:async_hooks';
 import t, { type Test } from 'tap';
-import { deferred } from '../../base/async/deferred';
 import { utf8 } from '../../base/encoding/bytes';
 import { STORE_LIMITS } from '../limits';
 import { SimReplicas } from '../test-support/sim-replicas';
@@ -142,7 +141,7 @@ t.test('small claims are bounded too, and count until their end is in the log', 
   const grants = [];
   for (const each of keysOf('small', 97)) grants.push(await (await start()).claim([each]));
   t.equal(grants.indexOf(false), 96);
-  overrides.txn = () => deferred<never>().promise;
+  overrides.txn = () => Promise.withResolvers<never>().promise;
   large.end();
   await world.simulator.runFor(50);
   t.notOk(await (await start()).claim([key]));
@@ -152,7 +151,7 @@ t.test('a claim has one renewal in flight', async (t) => {
   const { world, overrides, start } = await setUp(t);
   await (await start()).claim([key]);
   let entries = 0;
-  overrides.txn = () => (entries++, deferred<never>().promise);
+  overrides.txn = () => (entries++, Promise.withResolvers<never>().promise);
   await world.simulator.runFor(2_000);
   t.equal(entries, 1);
 });

@@ -3,13 +3,12 @@
  * locks: each commit still compares what its attempt has read.
  */
 import { assert } from '../../base/assert';
-import { deferred, type Deferred } from '../../base/async/deferred';
 
 /** A place in the queue of a key. */
 export interface Turn {
-  readonly started: Deferred;
+  readonly started: PromiseWithResolvers<void>;
   /** The caller resolves this to leave the queue, before or after the start. */
-  readonly ended: Deferred;
+  readonly ended: PromiseWithResolvers<void>;
 }
 
 /** Queues by key, each in the order of arrival. */
@@ -31,7 +30,7 @@ export class Turns {
   }
 
   join(path: string): Turn {
-    const turn: Turn = { started: deferred(), ended: deferred() };
+    const turn: Turn = { started: Promise.withResolvers(), ended: Promise.withResolvers() };
     const queue = this.#queues.get(path);
     if (queue === undefined) void this.#serve(path, new Set([turn]));
     else {

@@ -1,5 +1,4 @@
 /** Records the first clean runs, and explains why there is no baseline if one of them fails. */
-import { deferred } from '../../base/async/deferred';
 import { CommandError } from '../../base/failure';
 import { learnBaseline, type Baseline } from './model/baseline';
 import type { Recording } from './model/recording';
@@ -75,7 +74,8 @@ function runTogether(pool: RunPool, requests: readonly RunRequest[]): Promise<Re
   return Promise.all(
     requests.map((request) =>
       pool.use('check', (run) => {
-        const { promise: ended, resolve: end } = deferred();
+        const { promise: ended, resolve: end }: PromiseWithResolvers<void> =
+          Promise.withResolvers();
         ends.push(ended);
         const beforeStop = (): Promise<unknown> => {
           end();

@@ -3,7 +3,6 @@
  * for a lister. Custom resources are not converted, so observers may rely only on their metadata.
  */
 import { childSignal } from '../../../base/async/child-signal';
-import { deferred } from '../../../base/async/deferred';
 import type { Eventual } from '../../../base/async/eventual';
 import { isAborted } from '../../../base/async/is-aborted';
 import type { Flow, Level, Scheduler } from '../../../base/async/scheduler';
@@ -103,7 +102,7 @@ export class Informer {
   readonly #relists: (() => void)[] = [];
   /** Called at the next failure of a list or watch. */
   readonly #onFailure = new Set<() => void>();
-  readonly #listed = deferred();
+  readonly #listed: PromiseWithResolvers<void> = Promise.withResolvers();
   #interrupt: () => void = () => undefined;
   #resourceVersion = '0';
   #hasEnded = false;

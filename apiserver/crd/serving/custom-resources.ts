@@ -6,7 +6,6 @@
  *
  * A CRD that cannot be served is logged and skipped, without affecting the others.
  */
-import { deferred } from '../../../base/async/deferred';
 import type { Flow } from '../../../base/async/scheduler';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -54,7 +53,7 @@ export class CustomResources {
   readonly whenLoaded: Promise<void>;
   readonly #options: CustomResourcesOptions;
   readonly #byName = new Map<string, Followed>();
-  readonly #loaded = deferred();
+  readonly #loaded: PromiseWithResolvers<void> = Promise.withResolvers();
   #served: ReadonlyMap<string, ServedCustomResource> = new Map();
   #refreshed: Promise<void> = Promise.resolve();
 

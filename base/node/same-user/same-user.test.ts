@@ -4,7 +4,6 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer, Socket, type AddressInfo } from 'node:net';
 import { endianness } from 'node:os';
 import t, { type Test } from 'tap';
-import { deferred } from '../../async/deferred';
 import type { Protocol } from '../../ports/network';
 import { parseAddress } from '../address';
 import { runToEnd } from '../child-process';
@@ -166,7 +165,7 @@ t.test('in a user namespace, the ID of all outsiders is no identity', async (t) 
 
 t.test('connections that arrive during a read share the next one', async (t) => {
   const reads: string[] = [];
-  const first = deferred();
+  const first: PromiseWithResolvers<void> = Promise.withResolvers();
   const lookups = new OwnerLookups({
     find: async (names) => {
       const count = reads.push([...names].join());

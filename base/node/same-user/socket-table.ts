@@ -1,5 +1,4 @@
 /** The system's list of TCP sockets, which says who owns the other end of a local connection. */
-import { deferred, type Deferred } from '../../async/deferred';
 import { formatAddress, plainIp, type HostPort } from '../address';
 
 /** A user ID, or why a socket has none: no process holds it yet, or none does any more. */
@@ -25,7 +24,9 @@ export function socketName(local: HostPort, remote: HostPort): string {
 /** Reads a table once at a time, for all who have asked meanwhile, because it can be very long. */
 export class OwnerLookups {
   readonly #table: Pick<SocketTable, 'find'>;
-  #waiting: { readonly names: Set<string>; readonly owners: Deferred<SocketOwners> } | undefined;
+  #waiting:
+    | { readonly names: Set<string>; readonly owners: PromiseWithResolvers<SocketOwners> }
+    | undefined;
   #isReading = false;
 
   constructor(table: Pick<SocketTable, 'find'>) {
@@ -34,7 +35,7 @@ export class OwnerLookups {
 
   /** Uses only a read that begins after the call: an earlier one may show a port's last owner. */
   async ownerOf(name: string): Promise<SocketOwner | undefined> {
-    this.#waiting ??= { names: new Set(), owners: deferred() };
+    this.#waiting ??= { names: new Set(), owners: Promise.withResolvers() };
     const { names, owners } = this.#waiting;
     names.add(name);
     if (!this.#isReading) void this.#read();

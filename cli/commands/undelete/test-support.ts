@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { deferred } from '../../../base/async/deferred';
 import { compareBytes, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
@@ -58,7 +57,7 @@ export function delayWatches(kv: Pick<TxnKv, 'watch'>): void {
   const start = kv.watch.bind(kv);
   kv.watch = (...call) => {
     const watch = start(...call);
-    let asked = deferred();
+    let asked: PromiseWithResolvers<void> = Promise.withResolvers();
     return {
       close: () => {
         asked.resolve();
@@ -71,7 +70,7 @@ export function delayWatches(kv: Pick<TxnKv, 'watch'>): void {
       async *[Symbol.asyncIterator]() {
         for await (const batch of watch) {
           await asked.promise;
-          if (batch.kind === 'progress') asked = deferred();
+          if (batch.kind === 'progress') asked = Promise.withResolvers();
           yield batch;
         }
       },

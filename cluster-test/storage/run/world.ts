@@ -1,7 +1,6 @@
 /** What lasts through a run: the clock, the log, the member in service, and the injected faults. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { deferred } from '../../../base/async/deferred';
 import { delay, type Cancel } from '../../../base/ports/clock';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import { SeededRandom, type Random } from '../../../base/ports/random';
@@ -37,7 +36,7 @@ export class World {
   readonly #removeTaps: () => void;
   readonly #running = new Set<Member>();
   readonly #waiters = new Set<() => void>();
-  readonly #breach = deferred<never>();
+  readonly #breach = Promise.withResolvers<never>();
   #member: Member | undefined;
   /** Absent where the taps could not tell two databases apart. */
   #verification: VerificationCheck | undefined;

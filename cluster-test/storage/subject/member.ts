@@ -1,5 +1,4 @@
 /** One life of a member: it applies the log, and compares each result with the model's. */
-import { deferred } from '../../../base/async/deferred';
 import type { Clock } from '../../../base/ports/clock';
 import type { FaultPoint } from '../../../base/ports/fault-point';
 import { nullLogger, type LogFields } from '../../../base/ports/logger';
@@ -64,7 +63,7 @@ export class Member {
   /** The revision of its last `defragmented` line. */
   defragmentedRevision: number | undefined;
   readonly #options: MemberOptions;
-  readonly #failure = deferred<never>();
+  readonly #failure = Promise.withResolvers<never>();
   readonly #stop = new AbortController();
   readonly #tasks = new Set<Promise<void>>();
   #stack!: Stack;

@@ -3,7 +3,6 @@
  * own process and restarted if it exits. The machine is ready once its API server is and its own
  * replica has joined a quorum; the API server alone could be served by the other replicas.
  */
-import { deferred } from '../../../base/async/deferred';
 import { CommandError } from '../../../base/failure';
 import { formatAddress, type HeldDirectory, type HostPort } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
@@ -97,7 +96,7 @@ function supervise(
   { clock, logger }: ServiceContext,
   defer: Defer,
 ): { readonly supervisor: Supervisor; readonly ended: Promise<never> } {
-  const { promise: ended, reject } = deferred<never>();
+  const { promise: ended, reject } = Promise.withResolvers<never>();
   held.watch(clock, reject);
   const supervisor = new Supervisor({
     clock,

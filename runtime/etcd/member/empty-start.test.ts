@@ -2,7 +2,6 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { deferred } from '../../../base/async/deferred';
 import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
@@ -30,7 +29,7 @@ async function setUp(t: Test) {
   });
   const lines: string[] = [];
   const start = async (index: number, options: Partial<EtcdMemberOptions>) => {
-    const { promise: serving, resolve } = deferred();
+    const { promise: serving, resolve }: PromiseWithResolvers<void> = Promise.withResolvers();
     const log = (line: string) => {
       lines.push(line);
       if (line === 'serving clients') resolve();
@@ -96,7 +95,7 @@ t.test('a founder that waits passes its liveness probes, and no others', async (
   );
   const dataDir = mkdtempSync(join(parent, 'waiting-'));
   const flags = { name: 'a', dataDir, initialCluster: `a=${peer},b=${absent}` };
-  const asking = deferred();
+  const asking: PromiseWithResolvers<void> = Promise.withResolvers();
   const info = (line: string) => {
     if (line.includes('asking its peers')) asking.resolve();
   };

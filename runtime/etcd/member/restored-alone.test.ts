@@ -1,7 +1,6 @@
 /** Members that were each restored without `--initial-cluster` do not become separate clusters. */
 import { join } from 'node:path';
 import t from 'tap';
-import { deferred } from '../../../base/async/deferred';
 import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { RAFT_PROFILES } from '../../../raft';
@@ -13,7 +12,7 @@ t.setTimeout(120_000);
 
 /** Starts the first of the members at `urls`, and stops it once it serves. */
 async function serve(dataDir: string, urls: readonly string[]): Promise<void> {
-  const { promise: serving, resolve } = deferred();
+  const { promise: serving, resolve }: PromiseWithResolvers<void> = Promise.withResolvers();
   const info = (line: string) => (line === 'serving clients' ? resolve() : undefined);
   const bootstrap = {
     name: 'm0',

@@ -1,7 +1,6 @@
 /** Members with `ETCD_ROOT_PASSWORD` and plaintext peers, which must never be open. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { deferred } from '../../../base/async/deferred';
 import { RealClock, systemRandom, WsNetwork } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { RELEASE_NUMBER } from '../../../base/releases';
@@ -142,7 +141,7 @@ t.test('a metrics port is live, but not ready, while authentication is awaited',
   const url = `http://${(await planMembers(1))[0]!.address}`;
   const dataDir = join(root, 'awaiting');
   const anyPort = ['http://127.0.0.1:0'];
-  const hasQuorum = deferred();
+  const hasQuorum: PromiseWithResolvers<void> = Promise.withResolvers();
   const info = (message: string) => {
     if (message === 'serving clients') hasQuorum.resolve();
   };

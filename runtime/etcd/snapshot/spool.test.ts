@@ -2,7 +2,6 @@
 import { readdirSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { deferred } from '../../../base/async/deferred';
 import { RealDisk } from '../../../base/node';
 import type { DiskFile } from '../../../base/ports/disk';
 import { Spool, type ScratchDisk } from './spool';
@@ -72,8 +71,8 @@ t.test('a read that fails or is short fails the stream', async (t) => {
 });
 
 t.test('a close while the file is being created leaves nothing', async (t) => {
-  const opened = deferred<DiskFile>();
-  const resumed = deferred();
+  const opened = Promise.withResolvers<DiskFile>();
+  const resumed: PromiseWithResolvers<void> = Promise.withResolvers();
   const { disk, directory } = diskOf(t, (file) => (opened.resolve(file), resumed.promise));
   const spool = await filled(t, disk, 17);
   const file = await opened.promise;

@@ -7,7 +7,6 @@
  * or an old copy. The verdict is saved, because the peers may be down at the next start.
  */
 import { join } from 'node:path';
-import { deferred } from '../../../base/async/deferred';
 import type { HeldDirectory } from '../../../base/node/held-directory';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { describeThrown } from '../../../base/thrown';
@@ -72,7 +71,7 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
   const isNew = term() === 0;
   let isStarting = true;
   let error: Error | undefined;
-  const { promise: refused, resolve: refuse } = deferred<Error>();
+  const { promise: refused, resolve: refuse } = Promise.withResolvers<Error>();
   let hasEnded = false;
   const ended = Promise.allSettled([member.ended]).then(() => (hasEnded = true));
   const isOverruled = (): boolean => {

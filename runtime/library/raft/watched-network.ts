@@ -1,5 +1,4 @@
 /** Collects what the handshakes say about a member's directory, for `peer-verdict.ts` (R66). */
-import { deferred } from '../../../base/async/deferred';
 import type {
   Acceptor,
   CloseReason,
@@ -74,7 +73,8 @@ export class WatchedNetwork implements Network {
 
   dial(address: string, protocol: Protocol, handler: LinkHandler): Link {
     if (protocol !== 'raft') return this.#network.dial(address, protocol, handler);
-    const { promise: contact, resolve: contacted } = deferred();
+    const { promise: contact, resolve: contacted }: PromiseWithResolvers<void> =
+      Promise.withResolvers();
     if (!this.#contacts.has(address)) this.#contacts.set(address, contact);
     const link = this.#network.dial(address, protocol, {
       ...handler,

@@ -4,7 +4,6 @@
  * with a bundle, because loading its hundreds of files would take longer than a unit test.
  */
 import { checkFields } from '../../../base/arguments/check-fields';
-import { deferred } from '../../../base/async/deferred';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { libraryLogger } from '../../../base/node/library-logger';
 import { acceptPort, dialPort } from '../../../base/node/port-link';
@@ -25,7 +24,7 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
   const clock = new RealClock();
   // It only draws ids, which is not worth loading node:crypto.
   const random = new SeededRandom(`${clock.wallMs()} ${clock.monotonicMs()}`);
-  const { promise: failed, resolve: fail } = deferred<unknown>();
+  const { promise: failed, resolve: fail } = Promise.withResolvers<unknown>();
   const local = await openLocalStore({
     engine: new MemoryEngine(),
     clock,

@@ -1,6 +1,5 @@
 /** The client of a store that runs in this process, which it owns. */
 import { checkArgument, checkFields, SIGNAL, STRING } from '../../../base/arguments/check-fields';
-import { deferred } from '../../../base/async/deferred';
 import { explainDenial, throwExplained } from '../../../base/node/denial';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { delay, type Clock } from '../../../base/ports/clock';
@@ -48,7 +47,7 @@ export class OpenedStore extends StoreClient {
    */
   readonly ended: Promise<void>;
   readonly #running: RunningStore;
-  readonly #ending = deferred<StoreError | undefined>();
+  readonly #ending = Promise.withResolvers<StoreError | undefined>();
   #closing: Promise<void> | undefined;
 
   constructor(running: RunningStore) {

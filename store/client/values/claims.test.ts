@@ -1,6 +1,5 @@
 /** Claims on three simulated members: who gets one, what it holds up, and how it ends. */
 import t from 'tap';
-import { deferred } from '../../../base/async/deferred';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { delay } from '../../../base/ports/clock';
@@ -55,12 +54,12 @@ t.test('a client that stops in its turn, or under its claim, delays others brief
   for (const losses of [1, 2]) {
     for (const fault of ['kill', 'silence', 'close', 'hang'] as const) {
       const holder = connect('eve', [follower.address]);
-      const stuck = deferred();
+      const stuck: PromiseWithResolvers<void> = Promise.withResolvers();
       let attempts = 0;
       void increment(holder, async () => {
         if (++attempts <= losses) return other.put('/own/n', '0');
         stuck.resolve();
-        return deferred().promise;
+        return Promise.withResolvers<never>().promise;
       });
       await run(stuck.promise);
       t.ok((await run(other.kv.get(utf8('/own/n')))).isContended);

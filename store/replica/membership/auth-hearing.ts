@@ -8,7 +8,6 @@
  * The member knows the answer only once it has heard a leader or a majority of the voters, since a
  * minority may have missed the entry together. Until then, `Completeness` lets it serve no key.
  */
-import { deferred } from '../../../base/async/deferred';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 
@@ -27,7 +26,7 @@ export class AuthHearing {
   readonly #limitsMs: Map<string, number>;
   readonly #heard = new Set<string>();
   #knowsLeader = false;
-  readonly #ended = deferred();
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   #cancel: Cancel | undefined;
 
   /** Without `peerIds`, there is no wait. */

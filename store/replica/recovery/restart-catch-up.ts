@@ -5,7 +5,6 @@
  * Without a quorum the member never learns that those entries are committed. Serializable reads
  * exist for that situation, so the wait is bounded.
  */
-import { deferred, type Deferred } from '../../../base/async/deferred';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 
 const WAIT_MS_MAX = 2_000;
@@ -18,13 +17,13 @@ export interface LogPosition {
 /** The time from a start until the state includes the log as it was then. */
 export class RestartCatchUp {
   readonly #logEnd: LogPosition;
-  #pending: Deferred | undefined;
+  #pending: PromiseWithResolvers<void> | undefined;
   #cancel: Cancel | undefined;
 
   constructor(clock: Clock, applied: LogPosition, logEnd: LogPosition) {
     this.#logEnd = logEnd;
     if (applied.index >= logEnd.index) return;
-    this.#pending = deferred();
+    this.#pending = Promise.withResolvers();
     this.#cancel = clock.after(WAIT_MS_MAX, () => this.end());
   }
 

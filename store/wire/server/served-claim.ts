@@ -2,7 +2,6 @@
  * The claim of one turn, which its member writes to the log and renews there. So it outlasts a
  * function that blocks its event loop, and ends at once with its client's connection.
  */
-import { deferred } from '../../../base/async/deferred';
 import type { Cancel } from '../../../base/ports/clock';
 import type { Txn, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
@@ -23,7 +22,7 @@ export class ServedClaim {
   readonly #member: MemberTurns;
   readonly #budget: KeyBudget;
   readonly #propose: (txn: Txn) => Promise<TxnResult>;
-  readonly #ended = deferred();
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   #rank: number | undefined;
   #keys: KeyModes = new Map();
   /** What it has taken from the budget. */

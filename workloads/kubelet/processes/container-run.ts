@@ -5,7 +5,6 @@
  * has the only one. It is then as ready as that replica, and gets its process when that Pod ends.
  */
 import { childSignal } from '../../../base/async/child-signal';
-import { deferred } from '../../../base/async/deferred';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import type { Container, LifecycleHandler, Pod } from '../../../apiserver/controllers';
 import { skippedCheck, warning, type Notice } from '../../notices';
@@ -64,7 +63,7 @@ export class ContainerRun implements RunView {
   #terminatedMs: number | undefined;
   #imposedExit: ProcessExit | undefined;
   #deadline: { readonly atMs: number; readonly cancel: Cancel } | undefined;
-  readonly #ended = deferred();
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(parts: RunParts) {
     const { pod, spec, restartCount } = parts;

@@ -2,7 +2,6 @@
  * Runs a founder's first start in the member's thread. The program's own may be blocked, and under
  * Node's permission model it cannot sync.
  */
-import { deferred } from '../../../../base/async/deferred';
 import type { HeldDirectory } from '../../../../base/node/held-directory';
 import { systemRandom } from '../../../../base/node/real-random';
 import type { Clock } from '../../../../base/ports/clock';
@@ -14,14 +13,14 @@ import { peerNetworkOf, type MemberPlan } from './plan';
 /** One first start, which the program can follow and end. */
 export class FoundingHost {
   readonly #cancel = new AbortController();
-  #wait = deferred<FirstStartWait>();
+  #wait = Promise.withResolvers<FirstStartWait>();
 
   /** Returns the directory in which the member must start. The caller closes it. */
   found(plan: MemberPlan, clock: Clock, logger: Logger): Promise<HeldDirectory> {
     const { identifyMember } = require('./identify-member') as typeof Identify;
     const onWait = (wait: FirstStartWait): void => {
       this.#wait.resolve(wait);
-      this.#wait = deferred();
+      this.#wait = Promise.withResolvers();
     };
     const { random } = systemRandom();
     return identifyMember(

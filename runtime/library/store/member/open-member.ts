@@ -5,7 +5,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { abortable } from '../../../../base/async/abortable';
-import { deferred } from '../../../../base/async/deferred';
 import { RealClock } from '../../../../base/node/real-clock';
 import { systemRandom } from '../../../../base/node/real-random';
 import type { HeldDirectory } from '../../../../base/node/held-directory';
@@ -121,7 +120,7 @@ async function beginFounder(options: DurableOptions, edges: Surroundings): Promi
   // Founders that are opened together all run when their calls resolve.
   const patienceMs = redialMsOf(config.raft);
   let firstWaitMs: number | undefined;
-  const isStalled = deferred();
+  const isStalled: PromiseWithResolvers<void> = Promise.withResolvers();
   const onWait = ({ reason, lacksPeer }: FirstStartWait): void => {
     member.obstacle = `${directory} waits to found the cluster: ${reason}`;
     firstWaitMs ??= clock.monotonicMs();

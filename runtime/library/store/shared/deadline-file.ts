@@ -16,7 +16,6 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { spawnSync } from '../../../../base/node/child-process';
-import { deferred } from '../../../../base/async/deferred';
 import { syncDirectorySync } from '../../../../base/files/durable';
 import { systemCode } from '../../../../base/node/errors';
 import { SYSTEM_CLOCKS, UPTIME_STEP_MS } from '../../../../base/node/elapsed-clock';
@@ -52,7 +51,7 @@ export class DeadlineFile implements LeaseJournal {
   /** For each lease that has changed since the last sync, the least that a power cut may leave. */
   readonly #unsyncedWallMs = new Map<string, number>();
   #overdue = new Set<string>();
-  readonly #caughtUp = deferred();
+  readonly #caughtUp: PromiseWithResolvers<void> = Promise.withResolvers();
   #header: string;
   /** The second line; empty in a file of 0.6.0. */
   #origin: string;

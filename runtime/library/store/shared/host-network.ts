@@ -10,7 +10,6 @@
  * The lock is taken in the program's thread, so that only the winner starts a member's thread.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { deferred } from '../../../../base/async/deferred';
 import { loadWsNetwork } from '../../../../base/node/load-ws-network';
 import { lockDirectory, UNKNOWN_HOLDER } from '../../../../base/node/directory-lock';
 import { dialPort } from '../../../../base/node/port-link';
@@ -46,7 +45,7 @@ export class HostNetwork implements Network {
   /** For the deadlines of requests. */
   readonly requestClock: TakeoverClock;
   readonly #options: HostNetworkOptions;
-  readonly #failed = deferred<unknown>();
+  readonly #failed = Promise.withResolvers<unknown>();
   #socket: Network | undefined;
   #role: Role = { kind: 'guest' };
   #attempt: Promise<void> | undefined;

@@ -2,7 +2,6 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { deferred } from '../../../../base/async/deferred';
 import { RealClock } from '../../../../base/node';
 import { nullLogger } from '../../../../base/ports/logger';
 import { ManualClock } from '../../../../base/test-support/manual-clock';
@@ -55,11 +54,11 @@ t.test('when the host closes, writes, watches and locks continue', async (t) => 
 
 t.test('a guest waits for a host that starts, but not for one that shows no life', async (t) => {
   const root = t.testdir();
-  const started = deferred<never>();
+  const started = Promise.withResolvers<never>();
   const startHost = async (name: string, clock: RealClock) => {
     const directory = await openSharedDirectory(join(root, name));
     t.teardown(() => directory.held.close());
-    const locked = deferred();
+    const locked: PromiseWithResolvers<void> = Promise.withResolvers();
     const start = () => (locked.resolve(), started.promise);
     void t.rejects(new HostNetwork({ directory, clock, logger: nullLogger, start }).tryToHost());
     await locked.promise;

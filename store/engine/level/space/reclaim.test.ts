@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { Level } from 'level';
 import t, { type Test } from 'tap';
-import { deferred } from '../../../../base/async/deferred';
 import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealClock } from '../../../../base/node';
 import type { Cancel } from '../../../../base/ports/clock';
@@ -166,7 +165,7 @@ t.test('tables that are mostly waste need room only for what remains (S66)', asy
 t.test('two jobs do not count on the same space (S78)', async (t) => {
   const { level, space } = onTightDisk(130);
   const all = { start: utf8('a') };
-  const merge = deferred();
+  const merge: PromiseWithResolvers<void> = Promise.withResolvers();
   const flush = () => Promise.resolve({ compacted: merge.promise });
   const first = reclaimInPieces({ ...level, flush }, all, {});
   await setImmediate();
@@ -235,7 +234,7 @@ function put(engine: KvEngine, bytes: number, options?: EngineWriteOptions): Pro
 
 /** Resolves when the flush of a reclaim has ended, and its merges begin. */
 async function startReclaim(engine: KvEngine): Promise<{ readonly reclaimed: Promise<void> }> {
-  const flushed = deferred();
+  const flushed: PromiseWithResolvers<void> = Promise.withResolvers();
   const runFlush = (flush: Flush) => flush(() => undefined).then(() => flushed.resolve());
   const reclaimed = engine.reclaim({ start: utf8('k') }, { runFlush });
   await Promise.race([flushed.promise, reclaimed]);
@@ -246,7 +245,7 @@ async function startReclaim(engine: KvEngine): Promise<{ readonly reclaimed: Pro
 function prolongMerges(t: Test): () => void {
   const level = Level.prototype as unknown as { compactRange: (...keys: unknown[]) => unknown };
   const { compactRange } = level;
-  const end = deferred();
+  const end: PromiseWithResolvers<void> = Promise.withResolvers();
   t.teardown(() => (level.compactRange = compactRange));
   level.compactRange = function (...keys) {
     return Promise.all([compactRange.apply(this, keys), end.promise]);

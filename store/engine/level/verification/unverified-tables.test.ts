@@ -18,7 +18,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Level } from 'level';
 import t, { type Test } from 'tap';
-import { deferred } from '../../../../base/async/deferred';
 import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../../../base/node';
 import type { Disk } from '../../../../base/ports/disk';
@@ -79,7 +78,7 @@ async function copy(damaged?: string, from = 'sound'): Promise<string> {
 
 /** Opens it, and holds the background check until `resume`. */
 async function open(t: Test, directory: string, change: Partial<Disk> = {}) {
-  const held = deferred();
+  const held: PromiseWithResolvers<void> = Promise.withResolvers();
   const real = new RealDisk(root);
   const first = [...(await filesOf(directory).tables()).values()].find(
     ({ smallest }) => smallest === 'a0',

@@ -7,7 +7,6 @@
  * - all tables that have left their level by the time it ends. A merge can spread one damaged key
  *   over its whole output.
  */
-import { deferred } from '../../../../base/async/deferred';
 import { isAborted } from '../../../../base/async/is-aborted';
 import { mark } from '../../../../base/mark';
 import { delay, type Clock } from '../../../../base/ports/clock';
@@ -42,7 +41,7 @@ export class UnverifiedTables {
   #levels: readonly (readonly LevelTable[])[];
   readonly #running = new Map<LevelTable, Promise<void>>();
   readonly #damaged = new Map<LevelTable, Error>();
-  readonly #outcome = deferred();
+  readonly #outcome: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly #stop = new AbortController();
   #firstDamage: StoreError | undefined;
   /** Set once merges are followed. */

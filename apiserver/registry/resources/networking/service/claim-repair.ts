@@ -5,7 +5,6 @@
  * Lists and watches only select the values to check. Each change is a transaction that depends on
  * the claim and the Services as they were then read.
  */
-import { deferred } from '../../../../../base/async/deferred';
 import { inParallel } from '../../../../../base/async/in-parallel';
 import type { Flow, Work } from '../../../../../base/async/scheduler';
 import { delay, type Clock } from '../../../../../base/ports/clock';
@@ -43,10 +42,10 @@ export class ClaimRepair {
   readonly #holders = new Holders();
   #firstPass: Promise<void> | undefined;
   readonly #toCheck = new Set<string>();
-  #hasChecks = deferred();
+  #hasChecks: PromiseWithResolvers<void> = Promise.withResolvers();
   /** The claims that were found without a Service, and their revisions. */
   readonly #unused = new Map<string, number>();
-  #hasUnused = deferred();
+  #hasUnused: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(options: ClaimRepairOptions) {
     this.#options = options;
@@ -130,7 +129,7 @@ export class ClaimRepair {
   async #checkQueued(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#hasChecks.promise;
-      this.#hasChecks = deferred();
+      this.#hasChecks = Promise.withResolvers();
       await this.#retried(() => this.#checkAll(signal), signal);
     }
   }
@@ -189,7 +188,7 @@ export class ClaimRepair {
     const { clock, unusedMs } = this.#options;
     while (!signal.aborted) {
       await this.#hasUnused.promise;
-      this.#hasUnused = deferred();
+      this.#hasUnused = Promise.withResolvers();
       const found = [...this.#unused];
       this.#unused.clear();
       await delay(clock, unusedMs, signal);
