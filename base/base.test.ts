@@ -5,7 +5,7 @@ import t from 'tap';
 import { assert, InvariantError } from './assert';
 import { BoundedQueue } from './async/bounded-queue';
 import { compareBytes, keyAfter, prefixRangeEnd, utf8 } from './encoding/bytes';
-import { pureCrc32 } from './encoding/crc32';
+import { crc32, pureCrc32 } from './encoding/crc32';
 import { hexIdFromBytes, hexIdToBytes, isHexId, NO_ID, randomHexId } from './encoding/hex-id';
 import { SeededRandom } from './ports/random';
 import { readU64, writeU64 } from './encoding/safe-integer';
@@ -53,6 +53,15 @@ t.test('the pure checksum matches zlib, also when computed in pieces', (t) => {
       t.equal(pureCrc32(b, pureCrc32(a)), zlibCrc32(b, zlibCrc32(a)));
     }),
   );
+  t.end();
+});
+
+t.test('the checksum is the same at every size, and wherever its input is split', (t) => {
+  const bytes = Uint8Array.from({ length: 300 }, (_, i) => (i * 7) & 0xff);
+  const sums = [...bytes.keys()].map((at) =>
+    crc32(bytes.subarray(at), crc32(bytes.subarray(0, at))),
+  );
+  t.same([...new Set(sums)], [pureCrc32(bytes)]);
   t.end();
 });
 

@@ -1,5 +1,4 @@
 /** The lifecycle shared by a replica and an API server that run in this process. */
-import { installNativeCrc32 } from '../base/node/native-crc32';
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import type { Random } from '../base/ports/random';
@@ -43,7 +42,6 @@ export async function startService<Service extends Omit<RunningService, 'close'>
   logger: Logger,
   start: (defer: Defer) => Promise<Service>,
 ): Promise<Service & Pick<RunningService, 'close'>> {
-  installNativeCrc32();
   const releases: (() => unknown)[] = [];
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => (closing ??= releaseAll(releases));

@@ -1,7 +1,5 @@
-/**
- * CRC-32 (IEEE, as in zlib) for all stored and sent data. `node/` injects the native function,
- * which is three to ten times faster; the fallback here gives the same values without `node:zlib`.
- */
+/** CRC-32 (IEEE, as in zlib) for all stored and sent data, by the fastest function for a size. */
+import { crc32 as zlibCrc32 } from 'node:zlib';
 
 /** The checksum of `bytes`, continued from `start` (that of what came before, 0 at first). */
 export type Crc32 = (bytes: Uint8Array, start?: number) => number;
@@ -21,20 +19,18 @@ export const pureCrc32: Crc32 = (bytes, start = 0) => {
   return ~crc >>> 0;
 };
 
+/** Below this, as for most keys, the call of zlib costs more than the computation. */
+const NATIVE_BYTES_MIN = 64;
 /** From this size on, an addon that uses the processor's instructions is up to 4 times faster. */
 const LARGE_BYTES = 128;
 
-let current: Crc32 = pureCrc32;
-let large: Crc32 | undefined;
+let large: Crc32 = zlibCrc32;
 
-/** The checksum, using the native function if one is installed. */
-export const crc32: Crc32 = (bytes, start = 0) =>
-  large !== undefined && bytes.length >= LARGE_BYTES ? large(bytes, start) : current(bytes, start);
-
-/** Sets the native function once per process; it must agree with {@link pureCrc32}. */
-export function useNativeCrc32(native: Crc32): void {
-  current = native;
-}
+/** The checksum, which is the same whichever function computes it. */
+export const crc32: Crc32 = (bytes, start = 0) => {
+  if (bytes.length < NATIVE_BYTES_MIN) return pureCrc32(bytes, start);
+  return bytes.length < LARGE_BYTES ? zlibCrc32(bytes, start) : large(bytes, start);
+};
 
 /** Sets the function for large inputs, in a process that has loaded an addon anyway. */
 export function useLargeCrc32(addon: Crc32): void {

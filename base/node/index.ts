@@ -23,7 +23,6 @@ export { servePage, startHttpListener, type HttpListener, type WebHandler } from
 export { http2Client, type Http2ClientTls } from './http2-client';
 export { NodeHttpsClient } from './https-client';
 export { LineWriter } from './line-writer';
-export { installNativeCrc32 } from './native-crc32';
 export { lockDirectory, lockName } from './directory-lock';
 export { openFilesLimit } from './open-files-limit';
 export { RealClock } from './real-clock';

@@ -8,7 +8,6 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { crc32, pureCrc32, useNativeCrc32 } from '../encoding/crc32';
 import { type KeelsonError } from '../error';
 import { formatAddress, listenError, parseAddress } from './address';
 import {
@@ -21,7 +20,6 @@ import {
 } from './certificates';
 import { createUpgradeServer, listenOn, startHttpListener } from './http-listener';
 import { LineWriter } from './line-writer';
-import { installNativeCrc32 } from './native-crc32';
 import { ElapsedClock } from './elapsed-clock';
 import { RealClock } from './real-clock';
 import { systemRandom } from './real-random';
@@ -75,15 +73,6 @@ t.test('system randomness differs between runs, and replays from its seed', (t) 
   const first = systemRandom();
   t.not(first.seed, systemRandom().seed);
   t.same(systemRandom(first.seed).random.bytes(16), first.random.bytes(16));
-  t.end();
-});
-
-t.test("zlib's checksum matches the pure one", (t) => {
-  const bytes = Uint8Array.from({ length: 999 }, (_, i) => (i * 7) & 0xff);
-  installNativeCrc32();
-  t.equal(crc32(bytes), pureCrc32(bytes));
-  t.equal(crc32(bytes.subarray(100), crc32(bytes.subarray(0, 100))), pureCrc32(bytes));
-  useNativeCrc32(pureCrc32);
   t.end();
 });
 

@@ -2,7 +2,7 @@
  * The three replicas of `keelson up`, but plaintext like the peer, and a client in this process.
  */
 import { NO_ID } from '../../base/encoding/hex-id';
-import { installNativeCrc32, RealClock, systemRandom, WsNetwork } from '../../base/node';
+import { RealClock, systemRandom, WsNetwork } from '../../base/node';
 import { packageVersion } from '../../base/node/package-info';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { LOCAL_DEFAULTS } from '../../runtime/cluster/options';
@@ -107,7 +107,6 @@ export async function startKeelsonAsEtcd(
 export async function startKeelson(): Promise<StorePeer> {
   const { members, close } = await startReplicas('default');
   const replicas = members.map((member) => member.process);
-  installNativeCrc32();
   const client = createKvClient({
     network: new WsNetwork({ security: { kind: 'plaintext' } }),
     clock: new RealClock(),

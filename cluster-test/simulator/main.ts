@@ -6,7 +6,6 @@
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import { installNativeCrc32 } from '../../base/node';
 import { isAdminSeed } from './admin/plan';
 import { runAdminSeed } from './admin/run-admin-seed';
 import { showFailure } from './failure-report';
@@ -99,7 +98,6 @@ async function cutPower(every: number): Promise<number> {
 }
 
 async function main(): Promise<void> {
-  installNativeCrc32();
   const options = readSimOptions();
   const base = options.seed ?? `${randomInt(1e9)}.`;
   if (options.child !== undefined) {

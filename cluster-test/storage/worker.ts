@@ -1,7 +1,6 @@
 /** Runs the plans that its parent sends, one at a time. See `runner.ts`. */
 import { inspect } from 'node:util';
 import { observeMarks } from '../../base/mark';
-import { installNativeCrc32 } from '../../base/node/native-crc32';
 import type { Plan } from './plan/plan';
 import { runPlan } from './run/run-plan';
 
@@ -23,7 +22,6 @@ function report(failure?: unknown): void {
   process.send?.({ marks, failure: text } satisfies Report);
 }
 
-installNativeCrc32();
 observeMarks((name) => (marks[name] = (marks[name] ?? 0) + 1));
 process.on('message', ({ plan, directory }: Order) => {
   marks = {};

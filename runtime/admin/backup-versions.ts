@@ -5,7 +5,6 @@ import { setImmediate } from 'node:timers/promises';
 import { assert } from '../../base/assert';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
-import { installNativeCrc32 } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import type { Restorable } from '../../store/backup/restore';
 import { checkSnapshotFile, openSnapshotFile } from '../../store/backup/snapshot-file';
@@ -48,7 +47,6 @@ export async function withBackupVersions<T>(
   }: { readonly skipHashCheck?: boolean | undefined; readonly onProgress?: OnProgress | undefined },
   use: (backup: BackupVersions) => Promise<T>,
 ): Promise<T> {
-  installNativeCrc32();
   const scratch = makeScratch();
   const remove = (): void => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
   process.once('exit', remove);

@@ -2,7 +2,6 @@
 import { abortable } from '../../base/async/abortable';
 import { CommandError } from '../../base/failure';
 import { requireSync } from '../../base/node/denial';
-import { installNativeCrc32 } from '../../base/node/native-crc32';
 import { storeError, type Revision } from '../../store';
 import { saveFrom, type SaveOptions } from '../../store/backup/save';
 import { writeSnapshotFile } from '../../store/backup/snapshot-file';
@@ -34,7 +33,6 @@ async function save(
   signal: AbortSignal | undefined,
 ): Promise<Saved> {
   requireSync();
-  installNativeCrc32();
   const target = await prepareTarget(path, false, 'delete it first').catch((error: unknown) => {
     throw error instanceof CommandError ? storeError('STORE_INVALID', error.message) : error;
   });

@@ -4,13 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CommandError, describeFailure } from '../../base/failure';
 import { copyToScratch } from '../../base/files/durable';
-import {
-  installNativeCrc32,
-  RealClock,
-  RealDisk,
-  systemRandom,
-  type HeldDirectory,
-} from '../../base/node';
+import { RealClock, RealDisk, systemRandom, type HeldDirectory } from '../../base/node';
 import { lockForReading } from '../../base/node/directory-lock';
 import { nullLogger } from '../../base/ports/logger';
 import { inspectLog } from '../../raft';
@@ -107,7 +101,6 @@ async function withStorage<T>(
   use: (storage: Storage) => Promise<T>,
   logger = nullLogger,
 ): Promise<T> {
-  installNativeCrc32();
   const engines = new LevelEngineSet({ disk, root, logger });
   const clock = new RealClock();
   const { random } = systemRandom();

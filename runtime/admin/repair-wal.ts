@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
-import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../base/node';
+import { RealClock, RealDisk, systemRandom } from '../../base/node';
 import type { Logger } from '../../base/ports/logger';
 import type { RepairResult } from '../../raft';
 import { decodeSnapshotFile, SNAPSHOT_FILE } from '../../raft/embedded/snapshot-file';
@@ -34,7 +34,6 @@ export async function repairMemberWal(
 }
 
 async function repairEmbedded(root: string, choices: RepairChoices): Promise<RepairResult> {
-  installNativeCrc32();
   const disk = new RealDisk(root);
   const lock = await lockMemberDirectory(disk, root, 'repair');
   try {

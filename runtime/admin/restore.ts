@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
-import { installNativeCrc32, RealClock, realCredentials, systemRandom } from '../../base/node';
+import { RealClock, realCredentials, systemRandom } from '../../base/node';
 import { createLog } from '../../raft';
 import type { RevisionSettings } from '../../store/first-revision';
 import { walOptions } from '../../store/backup/offline-member';
@@ -165,7 +165,6 @@ export function restoreInto<T>(
     onProgress,
     requestBytesMax,
   } = options;
-  installNativeCrc32();
   const build = (building: DataPaths): Promise<T & Omit<Restored, keyof RestoredState>> => {
     const scratch = join(building.root, '.converting');
     const keepsHistory = bumpRevision === 0;

@@ -1,7 +1,7 @@
 /** Saves, converts and inspects snapshot files. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { CommandError } from '../../base/failure';
-import { installNativeCrc32, RealClock } from '../../base/node';
+import { RealClock } from '../../base/node';
 import type { OnProgress } from '../../store/backup/progress';
 import { downloadSnapshot, type CheckedSnapshot } from '../../store/backup/save';
 import {
@@ -43,7 +43,6 @@ export async function saveSnapshot(
   options: StoreOptions & SaveSettings,
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
-  installNativeCrc32();
   const target = await prepareTarget(path, options.force === true);
   const { serializable = false } = options;
   const clock = new RealClock();
@@ -67,7 +66,6 @@ export async function convertSnapshot(
   { force = false }: Pick<SaveSettings, 'force'>,
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
-  installNativeCrc32();
   if (await isEtcdSnapshot(source)) {
     throw new CommandError(`${source} is already in etcd's format.`);
   }
@@ -88,7 +86,6 @@ export async function inspectSnapshot(
   path: string,
   onProgress?: OnProgress,
 ): Promise<SnapshotSummary> {
-  installNativeCrc32();
   const origin = await checkOrigin(path, { onProgress });
   if (origin !== undefined) {
     const { revision, compactRevision, keys, madeMs, clusterId } = origin;

@@ -4,7 +4,7 @@
  */
 import { quoteForShell } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
-import { installNativeCrc32, RealDisk } from '../../base/node';
+import { RealDisk } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import type { Index } from '../../raft';
 import { recoverLog } from '../../raft/wal/recover';
@@ -34,7 +34,6 @@ export async function rejectOldMajority(
   const { clusterId, members } = cluster;
   // Of fewer, one alone is no majority.
   if (members.length < 3) return;
-  installNativeCrc32();
   const ends = await Promise.all(members.map((each) => readEnd(clusterId, each, paths)));
   const logs = members.flatMap((member, at) => (ends[at] ? { ...member, ...ends[at] } : []));
   logs.sort((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex);

@@ -5,8 +5,6 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import t from 'tap';
 import { destroyLater } from '../../base/test-support/destroy-later';
 import { utf8 } from '../../base/encoding/bytes';
-import { pureCrc32, useNativeCrc32 } from '../../base/encoding/crc32';
-import { installNativeCrc32 } from '../../base/node';
 import { isLongRun } from '../../base/test-support/run-size';
 import { EMPTY_AUTH_TABLE } from '../auth';
 import type { Revision } from '../kv';
@@ -27,9 +25,6 @@ import {
 
 type WatchResponse = Of<typeof Watch.watch.response>;
 type WatchCall = ClientDuplexStream<object, WatchResponse>;
-
-installNativeCrc32();
-t.teardown(() => useNativeCrc32(pureCrc32));
 
 const NO_WATCH = 'ffffffffffffffff';
 

@@ -91,8 +91,8 @@ class QueueReader {
   async reach({ createRevision: revision }: QueueEntry, signal: AbortSignal): Promise<void> {
     if (revision <= this.#reached) return;
     const waiting = this.#waiting;
-    const reached: PromiseWithResolvers<void> = Promise.withResolvers();
-    const waiter = { ...reached, revision };
+    const turn: PromiseWithResolvers<void> = Promise.withResolvers();
+    const waiter = { ...turn, revision };
     waiting.splice(waiting.findLastIndex((each) => each.revision < revision) + 1, 0, waiter);
     if (!this.#isReading) void this.#read();
     await abortable(waiter.promise, signal).catch((error: unknown) => {

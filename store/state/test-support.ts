@@ -1,7 +1,6 @@
 /** A state store on a memory engine with a counter of entries, for the tests of this folder. */
 import { utf8, fromUtf8, keyAfter } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import { installNativeCrc32 } from '../../base/node/native-crc32';
 import type { CommandBody, CommandResult } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
 import type { Operation, Revision } from '../kv';
@@ -9,9 +8,6 @@ import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { StateStoreOptions } from './state-options';
 import { StateStore } from './state-store';
 import type { BatchResult, StateEntry } from './apply/batch-result';
-
-// As in a member. The pure form would take most of the time of a test with large values.
-installNativeCrc32();
 
 /** The cluster of all test stores. */
 export const CLUSTER = '00000000000000c1';

@@ -136,7 +136,8 @@ t.test('layers 0 and 1 are pure: no await, no node: module', (t) => {
   for (const file of product) {
     if (layerOf(file.path) > 1 || file.path.startsWith('base/async/')) continue;
     for (const { specifier, line } of file.imports) {
-      // `node:buffer` only computes, like the global `Buffer`.
+      // `node:buffer` only computes, like the global `Buffer`, and so does zlib's checksum.
+      if (specifier === 'node:zlib' && file.path === 'base/encoding/crc32.ts') continue;
       if (specifier.startsWith('node:') && specifier !== 'node:buffer')
         complaints.push(`${file.path}:${String(line)} ${specifier}`);
     }

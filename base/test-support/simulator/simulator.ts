@@ -4,14 +4,10 @@
  * it caused finishes before the next. No real clock or randomness is used, so a seed replays a run.
  */
 import { assert } from '../../assert';
-import { installNativeCrc32 } from '../../node/native-crc32';
 import type { Cancel } from '../../ports/clock';
 import { Heap } from 'heap-js';
 import { SeededRandom, type Random } from '../../ports/random';
 import { SimClock } from './sim-clock';
-
-// As in a member. The pure form would take most of the time of a test with large data.
-installNativeCrc32();
 
 interface SimEvent {
   readonly atMs: number;

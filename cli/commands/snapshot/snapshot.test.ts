@@ -8,7 +8,7 @@ import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { crc32 } from '../../../base/encoding/crc32';
 import { nullLogger } from '../../../base/ports/logger';
-import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
+import { RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { SimNetwork, Simulator } from '../../../base/test-support/simulator';
 import { createLog, type SnapshotMeta } from '../../../raft';
@@ -35,8 +35,6 @@ import {
 } from '../../../store/backup/snapshot-file';
 import { runMemberRestore, runSnapshotRestore } from './restore';
 import { runVerify } from '../verify/verify';
-
-installNativeCrc32();
 
 /** A snapshot file with 50 keys at revision 51, in a directory of its own. */
 async function snapshotFile(t: Test): Promise<{ root: string; path: string }> {

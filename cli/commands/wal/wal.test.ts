@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import t from 'tap';
-import { installNativeCrc32, RealClock, RealDisk, systemRandom } from '../../../base/node';
+import { RealClock, RealDisk, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { entry, hardState } from '../../../raft/test-support/log-machine';
 import {
@@ -30,8 +30,6 @@ import { runWalInspect, runWalRepair } from './wal';
 
 const CLUSTER = '00000000000000c1';
 const MEMBER = '00000000000000a1' as MemberId;
-
-installNativeCrc32();
 
 function meta(index: number, voters: readonly MemberId[] = [MEMBER]): SnapshotMeta {
   const confState = simpleConfState(voters);

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
-import { installNativeCrc32, RealDisk } from '../../../base/node';
+import { RealDisk } from '../../../base/node';
 import { inspectLog, type LogReport, type RepairResult, type SegmentReport } from '../../../raft';
 import { repairMemberWal } from '../../../runtime/admin/repair-wal';
 import { warningLogger } from '../../output/warning-logger';
@@ -19,7 +19,6 @@ export interface WalRepairFlags {
 
 /** Prints what a log holds; the exit code is 1 if it is damaged. */
 export async function runWalInspect(directory: string): Promise<void> {
-  installNativeCrc32();
   const { root, name } = logDirectory(directory);
   const disk = new RealDisk(root);
   const report = await inspectLog(disk, name);

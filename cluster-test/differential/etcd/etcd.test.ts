@@ -3,7 +3,6 @@
  * seed, so that a failure is due to the current change; `npm run diff:etcd` tries other seeds.
  */
 import t from 'tap';
-import { installNativeCrc32 } from '../../../base/node';
 import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { whyUnusable } from './etcd-oracle';
 import { compareFollowers } from './follower-calls';
@@ -15,7 +14,6 @@ t.setTimeout(600_000);
 for (const face of ['wire', 'grpc'] as const) {
   const title = `random operations over ${face} get the same answers from etcd`;
   t.test(title, { skip: whyUnusable('etcd') ?? false }, async (t) => {
-    installNativeCrc32();
     const operations = isLongRun ? 10_000 : 600;
     const report = await runSteps({ etcd: 'etcd', seed: 'test', face, operations });
     t.same(report.complaints, []);

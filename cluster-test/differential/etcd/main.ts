@@ -7,7 +7,6 @@ import { randomInt } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { installNativeCrc32 } from '../../../base/node';
 import { integerFrom } from '../../fault-injection/harness/number-flags';
 import { etcdVersion, whyUnusable } from './etcd-oracle';
 import { compareFollowers } from './follower-calls';
@@ -69,7 +68,6 @@ function sayOutcomes(outcomes: ReadonlyMap<string, number>): void {
 }
 
 async function main(): Promise<boolean> {
-  installNativeCrc32();
   const { etcd, seed, face, operations, from, replay, transactions, http } = readFlags();
   const reason = whyUnusable(etcd);
   if (reason !== undefined) throw new Error(`Cannot compare with etcd: ${reason}`);

@@ -6,7 +6,7 @@
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { join } from 'node:path';
 import { reserveAddress } from '../../../base/test-support/free-ports';
-import { installNativeCrc32, RealClock, systemRandom } from '../../../base/node';
+import { RealClock, systemRandom } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
 import { delay } from '../../../base/ports/clock';
 import type { Cluster } from '../../../runtime/cluster/cluster';
@@ -134,7 +134,6 @@ export class TestCluster implements RunningCluster {
 
   /** Resolves when it is ready. On failure, nothing is left running. */
   static async start(options: TestClusterOptions): Promise<TestCluster> {
-    installNativeCrc32();
     const { dataDir, replicas, apiServers: apiservers, profile } = options;
     const settings = { ...LOCAL_DEFAULTS, dataDir, replicas, apiservers, controllers: CONTROLLERS };
     const prepared = await prepareCluster(settings, {

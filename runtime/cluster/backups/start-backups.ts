@@ -3,7 +3,7 @@
  * backup disk and failures stay out of the replicas' processes. `keelson etcd` has no supervisor.
  */
 import { assert } from '../../../base/assert';
-import { installNativeCrc32, systemRandom } from '../../../base/node';
+import { systemRandom } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
 import { downloadSnapshot, saveOwnReading } from '../../../store/backup/save';
 import type { LogMarks } from '../../../store/founding';
@@ -139,7 +139,6 @@ function runScheduler(
       onStatus(status);
     },
   });
-  installNativeCrc32();
   const stop = new AbortController();
   const ended = scheduler.run(stop.signal);
   return {

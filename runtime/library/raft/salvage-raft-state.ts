@@ -1,7 +1,7 @@
 /** Reads the state of a stopped member of `startRaftNode` from the real disk. */
 import { resolve } from 'node:path';
 import { checkFields } from '../../../base/arguments/check-fields';
-import { installNativeCrc32, RealClock, RealDisk } from '../../../base/node';
+import { RealClock, RealDisk } from '../../../base/node';
 import { throwExplained } from '../../../base/node/denial';
 import { libraryLogger } from '../../../base/node/library-logger';
 import { raftError, toMemberId } from '../../../raft';
@@ -35,7 +35,6 @@ export async function salvageRaftState<Command, State>(
     restore: MEMBER_RULES.restore,
     logger: MEMBER_RULES.logger,
   });
-  installNativeCrc32();
   const { apply, restore, logger = libraryLogger('keelson/raft', new RealClock()) } = options;
   const directory = resolve(options.directory);
   const disk = new RealDisk(directory);

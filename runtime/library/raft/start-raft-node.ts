@@ -10,7 +10,6 @@ import {
 import { prepareRejections } from '../../../base/async/rejections';
 import {
   ConnectionLimit,
-  installNativeCrc32,
   RealClock,
   RealDisk,
   systemRandom,
@@ -57,7 +56,6 @@ export async function startRaftNode<Command, Result, State>(
   const options = given as StartRaftNodeOptions;
   checkOptions(options);
   requireSync();
-  installNativeCrc32();
   const settings = settingsOf(options);
   const parts = { connections: new ConnectionLimit(settings), logger: settings.logger };
   const peers = openNetwork('startRaftNode', options, [options.id], parts);
