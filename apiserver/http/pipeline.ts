@@ -148,7 +148,6 @@ function withCommonHeaders(
   { auditId, warnings, flowHeaders }: RequestContext,
   response: ApiResponse,
 ): ApiResponse {
-  // The literal fields come first: on Node 20, adding fields after a leading spread is slow.
   const headers = {
     'audit-id': auditId,
     'cache-control': 'no-cache, private',
@@ -227,7 +226,7 @@ function deadline(
   if (isLongRunning(context.info)) return next(context);
   const askedMs = requestedTimeoutMs(context) ?? Infinity;
   const own = deadlines(Math.min(askedMs, limits.requestTimeoutMs));
-  // Deriving a signal costs a third of a GET on Node.js 20, and a GET has no write to cancel.
+  // Deriving a signal takes time, and a GET has no write to cancel.
   const needsSignal = context.info.verb !== 'get' && context.request.abortsOnTimeout !== true;
   const { abort, release } = needsSignal ? cancellable(context) : NO_CANCELLATION;
   return new Promise((resolve, reject) => {

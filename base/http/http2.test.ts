@@ -216,18 +216,11 @@ const MALFORMED_FRAMES: readonly Case[] = [
   ['HPACK: an oversized table', request('3fe2ff03')],
 ];
 
-/** RFC 9113 deprecates priorities, and newer versions of nghttp2 skip these frames unread. */
-const BAD_PRIORITIES: readonly Case[] = [
-  ['PRIORITY on stream 0', frame(FRAME.priority, 0, 0, '0000000110')],
-  ['PRIORITY that depends on itself', frame(FRAME.priority, 0, 1, '0000000110')],
-];
-
 t.test('malformed requests and frames are rejected (RFC 9113)', async (t) => {
   const port = await startEcho(t);
   t.match(await outcomeOf(port, [request(GET)]), /^served \{/, 'a valid request');
-  const priorities = process.versions.node.startsWith('20.') ? BAD_PRIORITIES : [];
   // Whether the stream or the connection fails depends on the version of nghttp2.
-  for (const [name, ...frames] of [...MALFORMED_REQUESTS, ...MALFORMED_FRAMES, ...priorities]) {
+  for (const [name, ...frames] of [...MALFORMED_REQUESTS, ...MALFORMED_FRAMES]) {
     t.match(await outcomeOf(port, frames), /^(RST_STREAM|GOAWAY) [1-9]/, name);
   }
 });

@@ -3,27 +3,15 @@ import type { ServerOptions } from 'node:http2';
 import type { Rate } from '../async/token-bucket';
 import { HEADER_BYTES_MAX } from './headers';
 
-// eslint-disable-next-line no-restricted-globals -- a property of node:http2 itself
-const IS_NODE_20 = process.versions.node.startsWith('20.');
-
 /**
  * Stream resets after which a connection is closed gracefully: open watches continue, and the
  * client sends new requests on a new connection. This must happen before nghttp2's own limit, which
- * is a connection error. Node 20 fixes that one at 1,000 and 33 per second.
+ * is a connection error.
  */
-export const RESET_RATE: Rate = IS_NODE_20
-  ? { burst: 500, perSecond: 30 }
-  : { burst: 5_000, perSecond: 500 };
+export const RESET_RATE: Rate = { burst: 5_000, perSecond: 500 };
 
 /** Each SETTINGS frame may change the windows of all streams. */
 export const SETTINGS_RATE: Rate = { burst: 100, perSecond: 10 };
-
-/** Options that Node 20 ignores. */
-interface NewerOptions {
-  readonly streamResetBurst: number;
-  readonly streamResetRate: number;
-  readonly strictFieldWhitespaceValidation: boolean;
-}
 
 /** The limits in which servers differ. */
 export interface SessionLimits {
@@ -33,7 +21,7 @@ export interface SessionLimits {
   readonly windowBytes?: number;
 }
 
-export function sessionOptions(limits: SessionLimits): ServerOptions & NewerOptions {
+export function sessionOptions(limits: SessionLimits): ServerOptions {
   return {
     settings: {
       maxConcurrentStreams: limits.streamsMax ?? 16_384,

@@ -3,7 +3,7 @@
  * too, and an optional one for health and metrics. The Kubernetes API has a server of its own
  * (`apiserver/http/server/server.ts`).
  */
-import { createServer, IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { allowOrigins, passesBrowserGuard, type Origins } from '../http/browser-guard';
 import { errorPage, pageAt, type WebPages } from '../pages/pages';
@@ -31,19 +31,9 @@ const HANDSHAKE_MS = 15_000;
  * Node treats any `Upgrade` as one. As Go does, a port ignores what it does not speak: the `h2c`
  * that Java's client offers by default, and WebSockets that offer no protocol of keelson.
  */
-class WebSocketRequest extends IncomingMessage {
-  /** Node's own decision, which is false if the server takes no WebSockets. */
-  declare isUpgradable: boolean | null;
-
-  get upgrade(): boolean {
-    if (this.isUpgradable !== true) return false;
-    const { upgrade, 'sec-websocket-protocol': offered = '' } = this.headers;
-    return upgrade?.toLowerCase() === 'websocket' && offered.includes('keelson-');
-  }
-
-  set upgrade(isUpgradable: boolean | null) {
-    this.isUpgradable = isUpgradable;
-  }
+function offersOwnWebSocket({ headers }: IncomingMessage): boolean {
+  const { upgrade, 'sec-websocket-protocol': offered = '' } = headers;
+  return upgrade?.toLowerCase() === 'websocket' && offered.includes('keelson-');
 }
 
 /**
@@ -52,7 +42,9 @@ class WebSocketRequest extends IncomingMessage {
  */
 const HTTP1_OPTIONS = {
   ...TCP_KEEPALIVE,
-  IncomingMessage: WebSocketRequest,
+  shouldUpgradeCallback(this: Server, request: IncomingMessage): boolean {
+    return this.listenerCount('upgrade') > 0 && offersOwnWebSocket(request);
+  },
   keepAliveTimeout: 0,
   requestTimeout: 0,
   headersTimeout: 300_000,

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 /**
  * A test that has awaited a response goes on inside nghttp2's read callback. Destroying a session
- * or stream there corrupts the heap of Node.js 20: see `http/connection.ts`.
+ * or stream there can corrupt the heap: see `http/connection.ts`.
  */
 export async function destroyLater(client: { destroy(): unknown }): Promise<void> {
   await nextTurn();

@@ -170,7 +170,7 @@ t.test('AbortSignal.any sees a client disconnect', async (t) => {
   );
 });
 
-t.test('an impersonation header that ends in a space is kept, or fails the request', async (t) => {
+t.test('an impersonation header that ends in a space is kept', async (t) => {
   const session = await session2(await startServer(t, echo));
   t.teardown(() => destroyLater(session));
   const ask = async (group: string | string[]) =>
@@ -179,9 +179,7 @@ t.test('an impersonation header that ends in a space is kept, or fails the reque
     ) as object;
   // From the second round on, the client refers to its dynamic table.
   for (let round = 0; round < 3; round++) {
-    // Whether Node.js drops it depends on its minor version.
-    const response = await ask(['a', 'dev ']);
-    t.match(response, 'code' in response ? { code: 400 } : { groups: 'a\ndev ' });
+    t.match(await ask(['a', 'dev ']), { groups: 'a\ndev ' });
     t.match(await ask(['a', `b${round}`]), { groups: `a\nb${round}` });
   }
 });

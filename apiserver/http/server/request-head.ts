@@ -1,5 +1,4 @@
 /** Converts the URL and headers that Node parsed to the form that handlers use. */
-import { IncomingMessage } from 'node:http';
 import { decodeHeaderValue } from '../../../base/http';
 import { bearerToken } from '../../auth';
 import type { ApiRequest } from '../../machinery/api-handler';
@@ -70,19 +69,4 @@ export function upgradeOf(request: {
   if (upgrade.toLowerCase() === 'websocket' && request.method === 'GET') return 'websocket';
   const hasBody = length !== '0' || 'transfer-encoding' in request.headers;
   return upgrade.toLowerCase() === 'spdy/3.1' && !hasBody ? 'spdy' : undefined;
-}
-
-/**
- * Node stops parsing, and so loses the body, whenever `upgrade` is true. Only WebSockets and SPDY
- * are served, so an offer of another protocol such as `h2c` is ignored (RFC 9110 7.8). Node 20 has
- * no `shouldUpgradeCallback` for this.
- */
-export class Http1Request extends IncomingMessage {
-  get upgrade(): boolean {
-    return this.method === 'CONNECT' || upgradeOf(this) !== undefined;
-  }
-
-  set upgrade(_isOffered: boolean) {
-    // Node assigns its own decision here.
-  }
 }

@@ -24,7 +24,7 @@ import { ConnectionResets } from './connection-reset';
 import { Http1Exchange } from './http1-exchange';
 import { Http2Connections } from './http2-connections';
 import { rejectUndecodable } from './identity-headers';
-import { Http1Request } from './request-head';
+import { upgradeOf } from './request-head';
 import { TokenRequests, type RequestSelector } from './token-requests';
 import {
   isSwitching,
@@ -64,7 +64,7 @@ const TLS_OPTIONS = {
 /** A listening API server. */
 export class ApiHttpServer {
   readonly #options: ApiHttpServerOptions;
-  readonly #server: Server<typeof Http1Request>;
+  readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   /** The HTTP/1.1 connections, which {@link ApiHttpServer.close} must close itself. */
   readonly #http1Sockets = new Set<Socket>();
@@ -85,7 +85,8 @@ export class ApiHttpServer {
       {
         // Bun's HTTPS server cannot hand a connection over to HTTP/2.
         ALPNProtocols: 'Bun' in globalThis ? ['http/1.1'] : ['h2', 'http/1.1'],
-        IncomingMessage: Http1Request,
+        // An offer of another protocol, such as `h2c`, is ignored (RFC 9110 7.8).
+        shouldUpgradeCallback: (request) => upgradeOf(request) !== undefined,
         maxHeaderSize: HEADER_BYTES_MAX,
         cert: options.certificate,
         key: options.key,
