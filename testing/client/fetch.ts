@@ -85,7 +85,7 @@ function bufferOf(incoming: IncomingMessage): Promise<Buffer> {
   });
 }
 
-/** `Readable.toWeb` can throw an uncaught error on Node 20 when its reader cancels. */
+/** On Node.js 26.1, `Readable.toWeb` can still throw an uncaught error when its reader cancels. */
 function streamOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
   const chunks = incoming[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
   return new ReadableStream({

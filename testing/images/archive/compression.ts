@@ -1,9 +1,6 @@
 /** Decompresses what containerd does, gzip and zstd, which it too recognizes by their content. */
-import { once } from 'node:events';
 import { pipeline, Readable, type Transform } from 'node:stream';
-import { text } from 'node:stream/consumers';
-import * as zlib from 'node:zlib';
-import { spawn } from '../../../base/node/child-process';
+import { constants, createGunzip, createZstdDecompress } from 'node:zlib';
 import { ByteReader } from './byte-reader';
 
 const ZSTD_FRAME = /^28b52ffd/;
@@ -21,7 +18,6 @@ const MAGIC_BYTES = 10;
 export const CHUNK_BYTES = 2 ** 18;
 /** 512 MiB, as in containerd. The library's own limit would reject `zstd --long=28`. */
 const WINDOW_LOG_MAX = 29;
-const WINDOW_LOG_MAX_PARAMETER = 100;
 const RUN_LENGTH_BLOCK = 1;
 
 /** Undefined for bytes that do not start a compressed stream. */
@@ -37,7 +33,7 @@ export async function* decompressed(source: AsyncIterable<Buffer>): AsyncGenerat
     const format = compressionOf(await input.peek(MAGIC_BYTES));
     const all = input.chunks(Infinity);
     if (format === undefined) yield* all;
-    else if (format === 'gzip') yield* through(all, zlib.createGunzip({ chunkSize: CHUNK_BYTES }));
+    else if (format === 'gzip') yield* through(all, createGunzip({ chunkSize: CHUNK_BYTES }));
     else if (format === 'zstd') yield* fromZstd(input);
     else throw new Error(`it is compressed with ${format}, but only gzip and zstd are supported`);
   } finally {
@@ -49,16 +45,12 @@ function through(chunks: AsyncIterable<Buffer>, decoder: Transform): AsyncIterab
   return pipeline(Readable.from(chunks, { objectMode: false }), decoder, () => undefined);
 }
 
-/** Before Node.js 26, a decoder stops after one frame, and does not report a truncated one. */
+/**
+ * Decodes frame by frame. One decoder would ignore other data after the frames, and in Node.js 26.1
+ * it stops after the first frame, and does not report a truncated one.
+ */
 async function* fromZstd(input: ByteReader): AsyncGenerator<Buffer> {
-  const { createZstdDecompress } = zlib as {
-    createZstdDecompress?: (options: object) => Transform;
-  };
-  if (createZstdDecompress === undefined) {
-    yield* throughZstdProgram(input.chunks(Infinity));
-    return;
-  }
-  const params = { [WINDOW_LOG_MAX_PARAMETER]: WINDOW_LOG_MAX };
+  const params = { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX };
   for (let head; (head = (await input.peek(4)).toString('hex')) !== '';) {
     if (SKIPPABLE_FRAME.test(head)) await input.skip((await input.read(8)).readUInt32LE(4));
     else if (ZSTD_FRAME.test(head)) yield* through(frame(input), createZstdDecompress({ params }));
@@ -87,23 +79,5 @@ async function* frame(input: ByteReader): AsyncGenerator<Buffer> {
     isLast = (bits & 1) === 1;
     const contentBytes = ((bits >> 1) & 3) === RUN_LENGTH_BLOCK ? 1 : bits >> 3;
     yield Buffer.concat([header, await input.read(contentBytes + (isLast ? flags & 4 : 0))]);
-  }
-}
-
-async function* throughZstdProgram(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const child = spawn('zstd', ['--decompress', '--quiet', `--long=${WINDOW_LOG_MAX}`]);
-  await once(child, 'spawn').catch((cause: unknown) => {
-    throw new Error('it is compressed with zstd, which needs that program or Node.js 22.15', {
-      cause,
-    });
-  });
-  const ended = Promise.all([text(child.stderr), once(child, 'close')]);
-  pipeline(Readable.from(chunks, { objectMode: false }), child.stdin, () => undefined);
-  try {
-    yield* child.stdout as AsyncIterable<Buffer>;
-    const [complaint] = await ended;
-    if (child.exitCode !== 0) throw new Error(`zstd failed (${complaint.trim()})`);
-  } finally {
-    child.kill('SIGKILL');
   }
 }

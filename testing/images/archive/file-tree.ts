@@ -185,10 +185,7 @@ export class FileTree {
   }
 
   #remove(path: string): void {
-    const stats = this.#statOf(path);
-    // On some versions of Node.js, `rmSync` leaves a link that leads nowhere.
-    if (stats?.isDirectory() === false) fs.unlinkSync(this.#root + path);
-    else if (stats !== undefined) fs.rmSync(this.#root + path, { recursive: true });
+    if (this.#statOf(path) !== undefined) fs.rmSync(this.#root + path, { recursive: true });
     this.#inodes.delete(path);
     this.#skipped.delete(path);
   }

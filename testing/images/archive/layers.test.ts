@@ -154,8 +154,8 @@ void t.test('compressed layers may have many frames or members', { skip: noZstd 
     const { digest, read } = await unpack(layer);
     t.same([digest, read('noise') === noise], [`sha256:${hexOf(plain)}`, true]);
   }
-  await t.rejects(unpack(zstd.subarray(0, -12)), /unexpected end of file|zstd failed/);
-  await t.rejects(unpack(Buffer.concat([zstd, Buffer.from('junk')])), /other data|zstd failed/);
+  await t.rejects(unpack(zstd.subarray(0, -12)), /unexpected end of file/);
+  await t.rejects(unpack(Buffer.concat([zstd, Buffer.from('junk')])), /other data/);
   await t.rejects(unpack(gzipSync(zstd)), /compressed twice/);
 });
 
