@@ -10,9 +10,9 @@ import { measure, ROWS, type Sample, type Side } from './measure';
 
 /** The first is the base of the ratios. */
 const PEERS = [
-  { module: '@deno/kv', version: '0.14.0', oldestNode: 20 },
-  { module: 'better-sqlite3', version: '13.2.0', oldestNode: 22 },
-  { module: 'lmdb', version: '3.5.9', oldestNode: 20 },
+  { module: '@deno/kv', version: '0.14.0' },
+  { module: 'better-sqlite3', version: '13.2.0' },
+  { module: 'lmdb', version: '3.5.9' },
 ] as const;
 
 /** Prints the medians of alternating rounds. Returns the exit code. */
@@ -39,14 +39,11 @@ export async function benchLibrary(rounds: number, beside: readonly Build[]): Pr
 }
 
 function installPeers(root: string): readonly Side[] {
-  return PEERS.flatMap(({ module, version, oldestNode }) => {
-    const name = `${module} ${version}`;
-    if (Number.parseInt(process.versions.node) < oldestNode) {
-      console.error(`Skipping ${name}, which needs Node.js ${oldestNode}`);
-      return [];
-    }
-    return { name, module, project: install(root, `${module}@${version}`) };
-  });
+  return PEERS.map(({ module, version }) => ({
+    name: `${module} ${version}`,
+    module,
+    project: install(root, `${module}@${version}`),
+  }));
 }
 
 function installBuild(root: string, build: Build): readonly Side[] {

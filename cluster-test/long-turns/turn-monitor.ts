@@ -4,7 +4,6 @@
  * turn. Waiting for a CPU therefore does not lengthen it. A profiler runs all the time to name the
  * culprit.
  */
-import { existsSync, openSync, readSync } from 'node:fs';
 import { Session } from 'node:inspector/promises';
 import { PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
@@ -42,7 +41,6 @@ export interface Verdict {
 /** Only one may run at a time. */
 export class TurnMonitor {
   readonly #measurements: Measurement[] = [];
-  readonly #cpuMs = threadCpuClock();
   readonly #session = new Session();
   /** What to add to the profiler's time. Undefined before the first measurement. */
   #offsetMs: number | undefined;
@@ -95,12 +93,12 @@ export class TurnMonitor {
     observer.observe({ entryTypes: ['gc'] });
     await setTimeout(1);
     const turns: Turn[] = [];
-    const firstCpuMs = this.#cpuMs();
+    const firstCpuMs = threadCpuMs();
     let startMs = performance.now();
     let startCpuMs = firstCpuMs;
     const timer = setInterval(() => {
       const endMs = performance.now();
-      const endCpuMs = this.#cpuMs();
+      const endCpuMs = threadCpuMs();
       turns.push({ startMs, endMs, cpuMs: Math.min(endCpuMs - startCpuMs, endMs - startMs) });
       [startMs, startCpuMs] = [endMs, endCpuMs];
     }, 1);
@@ -132,19 +130,9 @@ function longestOf(turns: readonly Turn[], collections: readonly PerformanceEntr
   return longest;
 }
 
-/** Node.js 20 has no such clock. Outside Linux, the time of all threads is an upper bound. */
-function threadCpuClock(): () => number {
-  const path = '/proc/thread-self/schedstat';
-  const processMs = (): number => {
-    const { user, system } = process.cpuUsage();
-    return (user + system) / 1000;
-  };
-  if (!existsSync(path)) return processMs;
-  const file = openSync(path, 'r');
-  const bytes = Buffer.alloc(64);
-  return () => {
-    // Makes the kernel bring the thread's time up to date, which it otherwise does at its ticks.
-    processMs();
-    return parseInt(bytes.toString('latin1', 0, readSync(file, bytes, 0, bytes.length, 0))) / 1e6;
-  };
+function threadCpuMs(): number {
+  // Makes Linux bring the thread's time up to date, which it otherwise does at its ticks.
+  process.cpuUsage();
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1000;
 }

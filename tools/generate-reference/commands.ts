@@ -34,7 +34,7 @@ export function commandsPage(program: Command): string {
   return page('Commands', [
     '`keelson COMMAND --help` prints all flags of one command, and `keelson --version` prints ' +
       'the version. [The index](../reference.md#commands) names the guide for each command.',
-    ...[...groupBy(commands, (each) => each.helpGroup())].flatMap(([heading, group]) => [
+    ...[...Map.groupBy(commands, (each) => each.helpGroup())].flatMap(([heading, group]) => [
       `**${heading}**`,
       commandTable(group),
     ]),
@@ -77,7 +77,7 @@ function flagBlocks(command: Command, listed: Listed): string[] {
   );
   const elsewhere = shared.flatMap(([, set]) => set.map(textOf));
   const own = options.filter((option) => !elsewhere.includes(textOf(option)));
-  const groups = groupBy(own, ({ helpGroupHeading = 'Options:' }) => helpGroupHeading);
+  const groups = Map.groupBy(own, ({ helpGroupHeading = 'Options:' }) => helpGroupHeading);
   const links = shared.map(([heading]) => `the ${linkTo(heading, heading.replace('F', 'f'))}`);
   return [
     ...[...groups].flatMap(([heading, group]) =>
@@ -92,7 +92,7 @@ function groupBlocks(command: Command, label: string, group: Option[], listed: L
   const textOf = (option: Option): string => flagTable(command, [option]);
   const whole = label !== '' && group.length > 1 && listed.get(flagTable(command, group));
   if (typeof whole === 'string') return [`${label} as for ${linkTo(whole)}.`];
-  const repeated = [...groupBy(group, (option) => listed.get(textOf(option)) ?? '')].filter(
+  const repeated = [...Map.groupBy(group, (option) => listed.get(textOf(option)) ?? '')].filter(
     ([title, options]) => title !== '' && options.length > 1,
   );
   const own = group.filter((option) => !repeated.some(([, options]) => options.includes(option)));
@@ -146,10 +146,4 @@ function titleOf(command: Command): string {
 
 function linkTo(heading: string, text = code(heading)): string {
   return `[${text}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
-}
-
-/** `Map.groupBy`, which Node.js 20 lacks. */
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const keys = new Set(items.map(keyOf));
-  return new Map([...keys].map((key) => [key, items.filter((item) => keyOf(item) === key)]));
 }

@@ -10,7 +10,7 @@ export function settingsFor(
   file: string,
   { isLong, isQuick }: { readonly isLong: boolean; readonly isQuick: boolean },
 ): RunSettings {
-  // From Node.js 22 on. The default is below TMPDIR, which many tests replace with an empty folder.
+  // The default is below TMPDIR, which many tests replace with an empty folder.
   const env: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: resolve('.cache/compiled'), ...process.env };
   // `npm run coverage` has its own variable, so that the runner and the build are not measured.
   env['NODE_V8_COVERAGE'] ??= env['KEELSON_TEST_COVERAGE'];

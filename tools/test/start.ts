@@ -5,7 +5,6 @@
  */
 import { runMain } from 'node:module';
 import { dirname, resolve } from 'node:path';
-import { setFlagsFromString } from 'node:v8';
 import type { Base } from 'tap';
 
 const TRACKER = require.resolve('async-hook-domain', {
@@ -37,12 +36,6 @@ process.on('uncaughtException', (error, origin) => {
 });
 
 const file = resolve(process.argv[2] ?? '');
-
-// Node.js 20 optimizes code so early that a short file spends a fifth of its CPU time on that.
-// The long-turn tests measure the product's speed, so they keep the default.
-if (process.versions.v8.startsWith('11.') && !file.includes('/long-turns/')) {
-  setFlagsFromString('--interrupt-budget=1500000');
-}
 
 process.argv.splice(1, 2, file);
 runMain();
