@@ -9,10 +9,9 @@ import { helperEnvironment } from '../base/node/inheritance';
 const HUNG_MS = 2_000;
 const POLL_MS = 10;
 
-/** What Node.js has without documenting it, or only from 22.15. */
+/** What Node.js has without documenting it. */
 interface Internals {
   _getActiveRequests?(): readonly object[];
-  execve?(file: string, args: readonly string[], environment: object): never;
 }
 
 /** Waits for the file calls that are running now. True if one has not returned in time. */
@@ -43,11 +42,12 @@ export function watchFileCalls(): () => boolean {
  * also works for a container's first process, which ignores its own signals.
  */
 export function exitAtOnce(exitCode: number): void {
-  (process as Internals).execve?.(
+  process.execve?.(
     process.execPath,
     [process.execPath, '-e', `process.exit(${exitCode})`],
     helperEnvironment(),
   );
+  // Only a platform without `execve` gets here.
   process.removeAllListeners('SIGTERM');
   // For systemd, only the first is a clean end.
   process.kill(process.pid, exitCode === 0 ? 'SIGTERM' : 'SIGKILL');

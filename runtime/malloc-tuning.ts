@@ -40,18 +40,18 @@ export const REPLICA_MALLOC_ENV: Environment = {
  * if it cannot be restarted, or if that would lose a descriptor or repeat a preload.
  */
 export function restartWithMallocSettings(argv0: string, args: readonly string[]): void {
-  const { execve } = process as { execve?: (file: string, args: string[], env: object) => never };
   const { env, execArgv } = process;
-  if (execve === undefined || process.platform !== 'linux' || RESTARTED in env) return;
+  if (process.platform !== 'linux' || RESTARTED in env) return;
   if ('Bun' in globalThis || 'Deno' in globalThis) return;
-  // Node.js has this only under its permission model, whichever flag has enabled that.
+  // Node.js has this only under its permission model.
   if ((process as Partial<NodeJS.Process>).permission !== undefined) return;
   const wanted = isMemoryScarce() ? REPLICA_MALLOC_ENV : FAST_ENV;
   if (Object.entries(wanted).every(([name, value]) => env[name] === value)) return;
   const flags = ['', ...execArgv, env['NODE_OPTIONS']].join(' ');
   if (/ -r |--(require|import|(experimental-)?loader)/.test(flags)) return;
   if (execWouldCloseDescriptors() || !isExecPathNode(argv0)) return;
-  execve(process.execPath, [argv0, ...execArgv, ...args], { ...env, ...wanted, [RESTARTED]: '1' });
+  const restartedEnv = { ...env, ...wanted, [RESTARTED]: '1' };
+  process.execve?.(process.execPath, [argv0, ...execArgv, ...args], restartedEnv);
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Counts the `impersonate-*` fields that a client sends with each request. Node.js silently drops
- * a field with a control character, and before 22.17 one with a space at an end of its value. The
- * request would then run with the caller's own rights (K69), so the server compares the counts.
+ * a field with a control character. The request would then run with the caller's own rights (K69),
+ * so the server compares the counts.
  *
  * Only names matter, so no string is decoded. Nor is eviction followed: HPACK indexes its dynamic
  * table from the newest entry, and nghttp2 rejects a reference to an evicted one (RFC 7541 2.3.3).

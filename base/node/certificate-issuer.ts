@@ -31,7 +31,7 @@ export const certificateIssuer: CertificateIssuer = {
       if (!parsed.checkPrivateKey(createPrivateKey(key))) return undefined;
       return {
         isCa: parsed.ca,
-        notBeforeMs: Date.parse(parsed.validFrom),
+        notBeforeMs: parsed.validFromDate.getTime(),
         notAfterMs: certificateEndMs(certificate),
       };
     } catch {

@@ -49,7 +49,7 @@ export async function issueCertificate(
 
 /** When a certificate expires, in milliseconds since 1970. */
 export function certificateEndMs(certificate: string): number {
-  return Date.parse(new X509Certificate(certificate).validTo);
+  return new X509Certificate(certificate).validToDate.getTime();
 }
 
 /** The requirements that a stored certificate must meet to avoid being reissued. */
@@ -73,8 +73,8 @@ export function certificateFault(
     const authority = new X509Certificate(demand.authority);
     if (!certificate.checkPrivateKey(createPrivateKey(pair.key))) return 'private key mismatch';
     if (!certificate.verify(authority.publicKey)) return 'signed by a different CA';
-    if (Date.parse(certificate.validTo) < demand.validUntilMs) return 'expired or expiring soon';
-    if (Date.parse(certificate.validFrom) > (demand.validFromMs ?? Infinity))
+    if (certificate.validToDate.getTime() < demand.validUntilMs) return 'expired or expiring soon';
+    if (certificate.validFromDate.getTime() > (demand.validFromMs ?? Infinity))
       return 'not yet valid';
     const missing = [
       ...demand.dnsNames.filter((name) => certificate.checkHost(name) === undefined),

@@ -1,6 +1,7 @@
 /**
- * Runs a large file with V8's code cache from an earlier start, as `module.enableCompileCache` does
- * from Node 22.1 on. Compilation takes most of a cluster process's startup time.
+ * Runs a large file with V8's code cache from an earlier start. Compilation takes most of the
+ * startup time. Unlike `module.enableCompileCache`, this leaves the other modules of the process
+ * alone, which may be a user's.
  *
  * The cache is stored beside the file, and only its owner may write it, whatever the umask:
  *

@@ -20,10 +20,10 @@ const SYNC_DISABLED = /sync API is disabled when Permission Model/;
 
 const GRANTS_REMEDY =
   "Under Node's permission model, keelson needs --allow-fs-read and --allow-fs-write for its " +
-  'files, --allow-addons, --allow-worker and --allow-child-process, and from Node.js 25 --allow-net.';
+  'files, --allow-addons, --allow-worker, --allow-child-process and --allow-net.';
 const SYNC_REMEDY =
-  'No grant allows it, so writes would not be durable. Run this without --permission or ' +
-  '--experimental-permission, also in NODE_OPTIONS.';
+  'No grant allows it, so writes would not be durable. Run this without --permission, ' +
+  'also in NODE_OPTIONS.';
 
 /** No process has this many descriptors, so a sync of it that is allowed fails with `EBADF`. */
 const UNUSED_DESCRIPTOR = 2 ** 31 - 1;
@@ -34,7 +34,7 @@ export function requireSync(): void {
   if (denial !== undefined) throw explainDenial(denial);
 }
 
-/** False under the permission model of most versions of Node.js, which spares worker threads. */
+/** False under Node's permission model, which spares worker threads. */
 export function maySync(): boolean {
   return syncDenial() === undefined;
 }

@@ -7,7 +7,7 @@ const SCARCE_BYTES = 1024 * 1024 * 1024;
 
 /** `Infinity` without a limit. Node.js reads only the process's own cgroup, and not its parents. */
 export function memoryLimitBytes(): number {
-  const own = (process as Partial<NodeJS.Process>).constrainedMemory?.() ?? 0;
+  const own = process.constrainedMemory();
   return Math.min(asLimit(own), cgroupLimitBytes(readOrEmpty('/proc/self/cgroup')));
 }
 

@@ -12,27 +12,16 @@ import { WsNetwork } from './ws-network';
 const MIB = 1024 * 1024;
 const LINUX = { skip: process.platform !== 'linux' && 'only on Linux' };
 
-t.test('free space is counted in fragments, also where Node.js lacks their size', LINUX, (t) => {
-  const directory = t.testdir();
-  const stats = fs.statfsSync(directory);
-  const unit = stats.bsize;
+t.test('free space is counted in fragments, or else in blocks', (t) => {
   const freeWith = (found: object): number => {
-    const { restore } = t.capture(fs, 'statfsSync', () =>
-      Object.assign(stats, { frsize: undefined, blocks: 9, bavail: 2 }, found),
-    );
-    const bytes = freeBytesAt(directory);
+    const { restore } = t.capture(fs, 'statfsSync', () => ({ blocks: 9, bavail: 2, ...found }));
+    const bytes = freeBytesAt('.');
     restore();
     return bytes;
   };
   t.equal(freeWith({ bsize: MIB, frsize: 512 }), 1024);
-  t.equal(freeWith({ bsize: 1024 }), 2048);
-  t.equal(freeWith({ bsize: 8 * MIB }), 2 * unit, 'as stat reports it');
-  const { PATH } = process.env;
-  process.env['PATH'] = directory;
-  t.equal(freeWith({ bsize: 8 * MIB }), 2 * unit, 'which is asked once');
-  t.equal(freeWith({ bsize: 2 * MIB, type: 0x65735546 }), 8192, 'virtiofs, without stat');
-  t.equal(freeWith({ bsize: 4 * MIB, type: 0x6969 }), 8 * MIB, 'NFS, without stat');
-  process.env['PATH'] = PATH;
+  t.equal(freeWith({ bsize: 1024, frsize: 0 }), 2048);
+  t.equal(freeWith({ bsize: 1024 }), 2048, 'a runtime without the field');
   t.end();
 });
 

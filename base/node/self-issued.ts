@@ -40,8 +40,8 @@ function hasSigned(ca: X509Certificate, leaf: X509Certificate): boolean {
   return (
     leaf.checkIssued(ca) &&
     ca.ca &&
-    Date.parse(ca.validFrom) <= nowMs &&
-    nowMs <= Date.parse(ca.validTo) &&
+    ca.validFromDate.getTime() <= nowMs &&
+    nowMs <= ca.validToDate.getTime() &&
     !ca.raw.includes(NAME_CONSTRAINTS) &&
     leaf.verify(ca.publicKey)
   );

@@ -23,8 +23,7 @@ export function trustAnchors(pem: string, nowMs: number): string {
     const usages = certificate.keyUsage as readonly string[] | undefined;
     if (usages?.includes(ANY_USAGE) !== true && isSelfSigned(certificate)) return block;
     // OpenSSL does not check the validity period of an intermediate that is marked as trusted.
-    // eslint-disable-next-line no-restricted-globals -- parses a date, reads no clock
-    if (Date.parse(certificate.validTo) < nowMs) return block;
+    if (certificate.validToDate.getTime() < nowMs) return block;
     return trustedBlock(certificate) ?? block;
   });
 }

@@ -1,4 +1,4 @@
-/** Reads the dates of a certificate, which Node.js 20 gives only as OpenSSL's text. */
+/** Reads the dates of a certificate. */
 import type { X509Certificate } from 'node:crypto';
 
 /** In milliseconds since 1970. */
@@ -8,7 +8,6 @@ export interface Validity {
 }
 
 /** When a certificate is valid. */
-export function validityOf({ validFrom, validTo }: X509Certificate): Validity {
-  // eslint-disable-next-line no-restricted-globals -- parses dates, reads no clock
-  return { notBeforeMs: Date.parse(validFrom), notAfterMs: Date.parse(validTo) };
+export function validityOf({ validFromDate, validToDate }: X509Certificate): Validity {
+  return { notBeforeMs: validFromDate.getTime(), notAfterMs: validToDate.getTime() };
 }

@@ -33,7 +33,7 @@ export function listCertificates(dataDir: string, nowMs: number): readonly Certi
   requireClusterFile(paths);
   const files = readdirSync(paths.pki).filter((file) => file.endsWith('.crt'));
   return files.sort().map((file) => {
-    const expires = new Date(readCertificate(join(paths.pki, file)).validTo);
+    const expires = readCertificate(join(paths.pki, file)).validToDate;
     const daysLeft = Math.floor((expires.getTime() - nowMs) / DAY_MS);
     return { file, expires: expires.toISOString(), daysLeft };
   });

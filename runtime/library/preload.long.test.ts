@@ -116,14 +116,13 @@ t.test('the agent ran in each command and server, and in no thread', (t) => {
 });
 
 t.test("under Node's permission model, a form syncs or fails with the remedy", async (t) => {
-  const has = (flag: string) => process.allowedNodeEnvironmentFlags.has(flag);
-  const model = has('--experimental-permission') ? '--experimental-permission' : '--permission';
-  const files = `${model} --no-warnings --allow-fs-read=* --allow-fs-write=* --allow-addons`;
-  const network = has('--allow-net') ? '--allow-net' : '';
-  const env = { NODE_OPTIONS: `${files} ${network} --allow-worker --allow-child-process` };
+  const files = '--permission --no-warnings --allow-fs-read=* --allow-fs-write=* --allow-addons';
+  const env = { NODE_OPTIONS: `${files} --allow-net --allow-worker --allow-child-process` };
   for (const form of ['openStore', 'startKeelson'] as const) {
     t.same(await runProgram(PROGRAMS[form], env), { stdout: 'stored\n', complaint: undefined });
-    const { complaint } = await runProgram(PROGRAMS[form], { NODE_OPTIONS: `${files} ${network}` });
+    const { complaint } = await runProgram(PROGRAMS[form], {
+      NODE_OPTIONS: `${files} --allow-net`,
+    });
     t.match(complaint, /keelson needs .*--allow-worker/, `${form} without a grant`);
   }
   // Releases of Node.js before 2026 allow a sync.

@@ -51,7 +51,7 @@ export async function loadAuthority(
   if (own === undefined) throw unusable(path.key, `does not match ${path.certificate}`);
   const pair = { certificate: own.toString(), key };
   const others = all.filter((each) => each !== own).join('');
-  if (Date.parse(own.validFrom) <= nowMs && Date.parse(own.validTo) >= untilMs) {
+  if (own.validFromDate.getTime() <= nowMs && own.validToDate.getTime() >= untilMs) {
     return { pair, others, isChanged: false };
   }
   return { pair: await renewAuthority(pair, request), others, isChanged: true };

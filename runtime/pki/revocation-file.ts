@@ -82,7 +82,8 @@ export function checkShownChain(
   nowMs: number,
 ): string | undefined {
   const current = chain.filter(
-    ({ validFrom, validTo }) => Date.parse(validFrom) <= nowMs && nowMs <= Date.parse(validTo),
+    ({ validFromDate, validToDate }) =>
+      validFromDate.getTime() <= nowMs && nowMs <= validToDate.getTime(),
   );
   if (
     leadsTo(

@@ -75,8 +75,8 @@ export function validateTls(source: TlsSource, pem: TlsSet, nowMs: number): read
 }
 
 function* leafProblems(leaf: X509Certificate, source: TlsSource, nowMs: number): Generator<string> {
-  if (Date.parse(leaf.validTo) < nowMs) yield `expired on ${leaf.validTo}`;
-  if (Date.parse(leaf.validFrom) > nowMs) yield `is not valid before ${leaf.validFrom}`;
+  if (leaf.validToDate.getTime() < nowMs) yield `expired on ${leaf.validTo}`;
+  if (leaf.validFromDate.getTime() > nowMs) yield `is not valid before ${leaf.validFrom}`;
   for (const name of source.names ?? []) {
     const match = isIP(name) === 0 ? leaf.checkHost(name) : leaf.checkIP(name);
     if (match === undefined) yield `is not valid for ${name}`;

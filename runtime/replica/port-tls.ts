@@ -81,7 +81,7 @@ function isMutual(side: Side, { ca, clientCertAuth }: PortTls): boolean {
   return side === 'peer' && (ca !== undefined || clientCertAuth === true);
 }
 
-/** Level 1 admits RSA keys from 1,024 bits, as Go and Node.js 20 do. Node.js 24 has level 2. */
+/** Level 1 admits RSA keys from 1,024 bits, as Go does. The default of Node.js is level 2. */
 function ciphersOf({ cipherSuites = [DEFAULT_CIPHERS] }: PortTls): string {
   return [...cipherSuites, '@SECLEVEL=1'].join(':');
 }

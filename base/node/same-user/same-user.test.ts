@@ -241,13 +241,12 @@ t.test('a socket that its client has closed has no owner', ON_LINUX, async (t) =
 
 t.test("under Node's permission model, /proc needs no grant", ON_LINUX, async (t) => {
   const { names } = (await connectPair(t, '127.0.0.1', '127.0.0.1'))!;
-  const isOld = process.allowedNodeEnvironmentFlags.has('--experimental-permission');
   const module = builtPath('base/node/same-user/proc-table.ts');
   const script = `const table = new (require(process.argv[1]).ProcTable)();
     table.requireUsable(${REAL_UID}).then(() => table.find(new Set([process.argv[2]])))
       .then((owners) => console.log([...owners.values()].join()))`;
   const grants = ['--allow-worker', `--allow-fs-read=${module.replace(/dist\/base.*/, '*')}`];
-  const flags = [isOld ? '--experimental-permission' : '--permission', ...grants];
+  const flags = ['--permission', ...grants];
   const args = [...flags, '-e', script, module, names[0]];
   t.same(await runToEnd(process.execPath, args, { env: {} }), {
     stdout: `${REAL_UID}\n`,

@@ -56,7 +56,7 @@ t.test('a member whose file call hangs serves, and stops', async (t) => {
   const release = await hangFile(key);
   t.equal((await fetch(`${client}/health`)).status, 200);
   member.kill('SIGTERM');
-  t.same(await closed, 'execve' in process ? [0, null] : [null, 'SIGTERM']);
+  t.same(await closed, [0, null]);
   t.match(log(), /stopped.*\n.*a file operation has not returned/);
   await release();
 });

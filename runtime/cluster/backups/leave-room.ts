@@ -44,10 +44,7 @@ export function leavingRoom(
         bytes += piece.length;
         const neededBytes = piece.length + reserveFor(bytes);
         const tight = dataDirectories.find((each) => freeIn(each) < neededBytes);
-        if (
-          tight !== undefined &&
-          (await freeBytes.ofBackups(dirname(path), tight)) < neededBytes
-        ) {
+        if (tight !== undefined && (await freeBytes.ofBackups(dirname(path))) < neededBytes) {
           throw new CommandError(
             "The backup would fill the disk of the store's data. Free space, or use another disk.",
           );

@@ -19,7 +19,5 @@ export class Scopes<Scope> {
 
   end(scope: Scope): void {
     this.#running.delete(scope);
-    // Before Node.js 24, an enabled storage slows down every promise of the process.
-    if (this.#running.size === 0) this.#storage.disable();
   }
 }
