@@ -21,7 +21,7 @@ export const certificateIssuer: CertificateIssuer = {
     const type = spec.key.isPkcs8 ? 'pkcs8' : OWN_FORMATS[spec.key.algorithm];
     return {
       certificate: signer().signSpec(spec, keys, ca),
-      key: keys.privateKey.export({ format: 'pem', type }).toString(),
+      key: keys.privateKey.export({ format: 'pem', type }),
     };
   },
 

@@ -112,5 +112,5 @@ function commonNameOf(certificate: string): string {
 }
 
 function pemOf(privateKey: KeyObject): string {
-  return privateKey.export({ format: 'pem', type: 'pkcs8' }).toString();
+  return privateKey.export({ format: 'pem', type: 'pkcs8' });
 }

@@ -27,7 +27,7 @@ t.test('free space is counted in fragments, or else in blocks', (t) => {
 
 t.test("the memory limit is the lowest of the process's cgroup and its parents", (t) => {
   const root = t.testdir({
-    slice: {
+    parent: {
       'memory.max': '300\n',
       unit: { 'memory.max': 'max\n', 'memory.high': '400\n' },
       small: { 'memory.high': '200\n' },
@@ -38,11 +38,11 @@ t.test("the memory limit is the lowest of the process's cgroup and its parents",
     },
   });
   const limitOf = (cgroups: string): number => cgroupLimitBytes(cgroups, root);
-  t.equal(limitOf('0::/slice/unit\n'), 300);
-  t.equal(limitOf('0::/slice/small\n'), 200);
+  t.equal(limitOf('0::/parent/unit\n'), 300);
+  t.equal(limitOf('0::/parent/small\n'), 200);
   t.equal(limitOf('0::/other\n'), Infinity);
-  t.equal(limitOf('0::/../slice\n'), Infinity, 'outside of the visible tree');
-  t.equal(limitOf('5:cpu:/slice\n4:blkio,memory:/a/b\n0::/\n'), 7, 'version 1');
+  t.equal(limitOf('0::/../parent\n'), Infinity, 'outside of the visible tree');
+  t.equal(limitOf('5:cpu:/parent\n4:blkio,memory:/a/b\n0::/\n'), 7, 'version 1');
   t.equal(limitOf('4:memory:/\n'), Infinity);
   t.end();
 });

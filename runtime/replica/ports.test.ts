@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
-import { WsNetwork } from '../../base/node';
+import { WsNetwork, type TlsIdentity } from '../../base/node';
 import { nullLogger, type LogFields } from '../../base/ports/logger';
 import type { Protocol } from '../../base/ports/network';
 import { connectStore } from '../store-entry';
@@ -30,7 +30,7 @@ function isServed(address: string, protocol: Protocol, files: Partial<Files>): P
   const [authority, certificate, key] = [files.ca, files.cert, files.key].map(
     (at) => at && read(at),
   );
-  const identity = { authority, certificate, key } as never;
+  const identity = { authority, certificate, key } as TlsIdentity;
   const network = new WsNetwork({ security: { kind: 'tls', identity } });
   return new Promise((resolve) => {
     const link = network.dial(address, protocol, {

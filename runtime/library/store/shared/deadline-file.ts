@@ -58,7 +58,7 @@ export class DeadlineFile implements LeaseJournal {
   /** Undefined if the next change must rewrite the file. */
   #lines: number | undefined;
 
-  constructor(path: string, machine: Machine = realMachine()) {
+  constructor(path: string, machine = realMachine()) {
     this.#path = path;
     this.#machine = machine;
     // What follows the last newline was not acknowledged.
