@@ -2,6 +2,8 @@
  * Names what a durable store loads by a computed path. A file tracer, such as that of a standalone
  * build of Next.js, copies only the files that it finds in the source text.
  */
+import { dirname, join } from 'node:path';
+
 declare const __webpack_require__: unknown;
 
 /** Tracers read this function, and nothing calls it. @public */
@@ -15,8 +17,13 @@ export function tracedFiles(): readonly string[] {
         require.resolve('./member/worker'),
         require.resolve('level'),
         require.resolve('@node-rs/bcrypt'),
-        require.resolve('fs-native-extensions'),
         // Tracers do not know this package's loader, and without the binary every lock is granted.
+        // The package does not export its binaries, so Turbopack finds one only by a joined path.
+        join(
+          dirname(require.resolve('fs-native-extensions')),
+          `prebuilds/${process.platform}-${process.arch}/fs-native-extensions.node`,
+        ),
+        // @vercel/nft cannot follow that path, but it resolves these despite the package's exports.
         require.resolve('fs-native-extensions/prebuilds/linux-x64/fs-native-extensions.node'),
         require.resolve('fs-native-extensions/prebuilds/linux-arm64/fs-native-extensions.node'),
         require.resolve('fs-native-extensions/prebuilds/darwin-x64/fs-native-extensions.node'),
