@@ -93,13 +93,14 @@ t.test('a client that cancels 6,000 watches keeps its other watch', async (t) =>
   t.equal(await text, 'still open');
 });
 
-t.test('a request that offers an upgrade keeps its body', async (t) => {
+t.test('a request that offers an upgrade keeps its body and its connection', async (t) => {
   const target = await startServer(t, echo);
   for (const upgrade of ['h2c', 'websocket']) {
     for (const chunked of [false, true]) {
       const headers = { connection: 'Upgrade', upgrade };
-      const { text } = await get1(target, { method: 'POST', headers, body: 'hello', chunked });
-      t.match(JSON.parse(text), { body: 'hello' }, `${upgrade}, chunked: ${chunked}`);
+      const response = await get1(target, { method: 'POST', headers, body: 'hello', chunked });
+      t.match(JSON.parse(response.text), { body: 'hello' }, `${upgrade}, chunked: ${chunked}`);
+      t.equal(response.headers.connection, 'keep-alive');
     }
   }
 });
