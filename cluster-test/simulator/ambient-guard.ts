@@ -7,6 +7,7 @@ import crypto from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
 import { performance } from 'node:perf_hooks';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 
 interface Door {
   readonly holder: object;
@@ -48,6 +49,8 @@ export async function withoutAmbient<T>(
   onUse: (what: string) => void,
   work: () => Promise<T>,
 ): Promise<T> {
+  // An ES module that imports `node:process` opens the standard input, which takes further ticks.
+  await nextTurn();
   const undo: (() => void)[] = [];
   for (const { holder, name } of DOORS) {
     const before = Object.getOwnPropertyDescriptor(holder, name);
