@@ -6,7 +6,17 @@ import { keepNextTickFast } from '../base/node/next-tick';
 import { restartWithMallocSettings } from '../runtime/malloc-tuning';
 
 const BUNDLE = join(__dirname, 'main.js');
+/** As in `engines`, which npm only warns of. */
+const NODE_MAJOR_MIN = 26;
 
+// Bun and Deno report the Node.js that they imitate.
+const isNode = !('Bun' in globalThis || 'Deno' in globalThis);
+if (isNode && Number.parseInt(process.versions.node) < NODE_MAJOR_MIN) {
+  process.stderr.write(
+    `keelson needs Node.js ${NODE_MAJOR_MIN} or newer, but this is ${process.version}.\n`,
+  );
+  process.exit(1);
+}
 if (require.main === module && ['etcd', 'replica'].includes(process.argv[2] ?? '')) {
   restartWithMallocSettings(process.argv0, process.argv.slice(1));
 }

@@ -1,5 +1,5 @@
 /** The exit code of a process whose command ends early. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
@@ -43,4 +43,12 @@ t.test('a closed pipe ends only the commands that would print for ever', async (
     [0, ''],
     [141, ''],
   ]);
+});
+
+t.test('the command names the Node.js that it needs, on an older one', (t) => {
+  const script = `Object.defineProperty(process.versions, 'node', { value: '25.9.0' });
+    require(${JSON.stringify(require.resolve('../bin/keelson'))});`;
+  const result = spawnSync(process.execPath, ['-e', script], { encoding: 'utf8' });
+  t.match(result, { status: 1, stderr: /needs Node\.js 26 or newer/ });
+  t.end();
 });
