@@ -130,7 +130,10 @@ t.test('snapshot salvage saves a corrupt single member, and says what it lacks',
   t.same(readdirSync(place), ['salvaged']);
 
   const dataDir = join(place, 'restored');
-  await keelson(['snapshot', 'restore', file, '--replicas=1', '--data-dir', dataDir]);
+  const restore = ['snapshot', 'restore', file, '--replicas=1', '--data-dir', dataDir];
+  const { exitCode, stderr } = await keelson(restore);
+  t.equal(exitCode, 0, stderr);
   const restored = await ProcessCluster.start(small, { dataDir });
-  t.match((await restored.kv('get', '/a').finally(() => restored.destroy())).stdout, 'salvaged');
+  const read = await restored.kv('get', '/a').finally(() => restored.destroy());
+  t.match(read, { exitCode: 0, stdout: 'salvaged' }, read.stderr);
 });
