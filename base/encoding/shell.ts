@@ -7,8 +7,13 @@ import { escapeControls } from './escape-controls';
  */
 export function quoteForShell(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word;
-  if (escapeControls(word) === word) return `'${word.replaceAll("'", `'\\''`)}'`;
+  if (escapeControls(word) === word) return quoteVerbatim(word);
   return `$'${word.replace(/[^ -~]|['\\]/gu, octalEscapes)}'`;
+}
+
+/** Quotes a word of a command that is run and not shown. Unlike `$'...'`, this works in dash. */
+export function quoteVerbatim(word: string): string {
+  return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 /** Three digits end an octal escape in every shell, unlike two in a hexadecimal one. */

@@ -2,7 +2,7 @@
 import { existsSync, lstatSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { TerminalSize } from '../../../apiserver/http';
-import { quoteForShell } from '../../../base/encoding/shell';
+import { quoteVerbatim } from '../../../base/encoding/shell';
 import { runWords, type Bubblewrap } from './pod-namespaces';
 
 /**
@@ -24,7 +24,7 @@ export function hasScript({ env }: Pick<Bubblewrap, 'env'>): boolean {
 /** The words that run a program of this machine on a new terminal. */
 export function onTerminal(words: readonly string[], size?: TerminalSize): readonly string[] {
   const resize = size === undefined ? '' : `stty ${sizeWords(size).join(' ')}; `;
-  return ['script', '-qec', `${resize}exec ${words.map(quoteForShell).join(' ')}`, '/dev/null'];
+  return ['script', '-qec', `${resize}exec ${words.map(quoteVerbatim).join(' ')}`, '/dev/null'];
 }
 
 /** The words that run a command in the terminal's foreground, in a container with a shell. */
