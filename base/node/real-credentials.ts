@@ -18,7 +18,7 @@ const PUBLIC_KEY_BYTES = 32;
 /** The production `Credentials`. Tests use a lower cost; the minimum is 4. */
 export function realCredentials(cost = COST): Credentials {
   return {
-    hashPassword: (password) => bcrypt().hash(password, { cost }),
+    hashPassword: (password) => bcrypt().hash(password, cost),
     isPassword: (password, hash) => bcrypt().verify(password, hash),
     makeSecret: () => randomBytes(SECRET_BYTES).toString('hex'),
     sign,
