@@ -28,6 +28,13 @@ const ALLOWED: readonly AllowedDifference[] = [
     reference: ABSENT,
   },
   {
+    reason: 'keelson keeps the managers while a conversion fails, and kube-apiserver drops them',
+    caseName: /^conversion failures: stored object$/,
+    aspects: ['body'],
+    at: /^\.metadata\.managedFields$/,
+    reference: ABSENT,
+  },
+  {
     reason: 'keelson drops only the managers of a removed version, and kube-apiserver drops all',
     caseName: /^migration: a manager in a removed version$/,
     aspects: ['body'],
