@@ -4,6 +4,7 @@
  * reads its key before the release. The revocation could not tell: if its response is lost, its
  * repetition finds the lease gone.
  */
+/// <reference lib="es2024.promise" preserve="true" />
 import { hasCode } from '../../base/error';
 import { delay, type Clock } from '../../base/ports/clock';
 import { isStoreError, type StoreError } from '../errors';

@@ -2,6 +2,7 @@
  * Lets calls on one key take turns. Run together, n of them would take n² attempts. Turns are no
  * locks: each commit still compares what its attempt has read.
  */
+/// <reference lib="es2024.promise" preserve="true" />
 import { assert } from '../../base/assert';
 
 /** A place in the queue of a key. */
