@@ -74,6 +74,8 @@ module.exports = tseslint.config(
         'error',
         { allowNumber: true, allowBoolean: true },
       ],
+      // An annotation documents a declaration, even where it could be inferred.
+      '@typescript-eslint/no-unnecessary-type-annotations': 'off',
       // Slow, and `erasableSyntaxOnly` rules out enums.
       '@typescript-eslint/no-unsafe-enum-assignment': 'off',
       // A bounds check that noUncheckedIndexedAccess cannot see is written `as T`.
@@ -253,6 +255,9 @@ module.exports = tseslint.config(
       'max-lines-per-function': 'off',
       '@typescript-eslint/no-floating-promises': 'off',
       '@typescript-eslint/no-non-null-assertion': 'off',
+      // Tests pass wrong arguments and stand-ins on purpose.
+      '@typescript-eslint/no-unsafe-never': 'off',
+      '@typescript-eslint/no-unsafe-class-instance-assignment': 'off',
     },
   },
   {

@@ -247,7 +247,7 @@ t.test('no client input causes an exception, a hang or a 500', async (t) => {
     fc.tuple(oneOf('PUT'), oneOf(`${CM}/a`), query, body, json, accept),
     fc.tuple(oneOf('PATCH'), oneOf(`${CM}/a`), query, body, patchType, accept),
   );
-  const property = fc.asyncProperty(request, async ([verb, at, search, sent, type, accept]) => {
+  const property = fc.property(request, async ([verb, at, search, sent, type, accept]) => {
     const client = new AbortController();
     const headers = { 'content-type': type, accept };
     const options: TestRequest = { body: sent, headers, signal: client.signal };

@@ -320,7 +320,7 @@ t.test('conflict-free configurations give the same object in any order (K55)', a
       fc.tuple(fc.constant(all), fc.shuffledSubarray([...all.keys()], { minLength: all.length })),
     );
   await fc.assert(
-    fc.asyncProperty(both, async ([intents, order]) => {
+    fc.property(both, async ([intents, order]) => {
       const one = new Story();
       const other = new Story();
       for (const [story, indexes] of [
@@ -357,7 +357,7 @@ t.test('managers own only existing fields, and apply is idempotent (K54, K55)', 
     ),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
       const story = new Story();
       for (const { manager, isApply, fields } of steps) {
         if (isApply) {

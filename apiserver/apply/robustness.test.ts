@@ -51,7 +51,7 @@ t.test('writes succeed and lose no data, whatever managedFields contains (K54)',
   const live = { a: 1, struct: { x: 1 }, set: ['p'], items: [{ name: 'i', x: 1 }], list: [1] };
   let read = 0;
   await fc.assert(
-    fc.asyncProperty(mostly(fc.array(entry, { maxLength: 3 })), async (managedFields) => {
+    fc.property(mostly(fc.array(entry, { maxLength: 3 })), async (managedFields) => {
       const story = new Story();
       const damaged = { ...live, metadata: { managedFields } };
       story.object = damaged;

@@ -108,7 +108,7 @@ t.test('K68: tokens of an old key stay valid while its public key is listed', as
   const ec = createSigningKey();
   const newer = createSigningKey();
   const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
-  const old = rsa.export({ format: 'pem', type: 'pkcs1' }).toString();
+  const old = rsa.export({ format: 'pem', type: 'pkcs1' });
   const open = (signingKey: string, ...acceptedKeys: string[]): ServiceAccountTokens =>
     new ServiceAccountTokens({ issuer: 'https://a', signingKey, acceptedKeys });
   const claims: TokenClaims = {
@@ -139,7 +139,7 @@ t.test('K68: tokens of an old key stay valid while its public key is listed', as
   }).sign({ ...claims, iss: 'https://b' });
   t.equal(await both.verify(other), undefined, 'the same key, another cluster');
   const ed25519 = generateKeyPairSync('ed25519').privateKey;
-  const unfit = ed25519.export({ format: 'pem', type: 'pkcs8' }).toString();
+  const unfit = ed25519.export({ format: 'pem', type: 'pkcs8' });
   t.throws(() => open(unfit), /ed25519.*neither RSA nor EC P-256/);
   t.throws(() => open('no key'));
 });

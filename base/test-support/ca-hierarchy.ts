@@ -43,7 +43,7 @@ export async function testCertificate(
   );
   return {
     certificate: `${certificate.toString('pem')}\n`,
-    key: KeyObject.from(privateKey).export({ format: 'pem', type: 'pkcs8' }).toString(),
+    key: KeyObject.from(privateKey).export({ format: 'pem', type: 'pkcs8' }),
     subject,
     signingKey: privateKey,
   };

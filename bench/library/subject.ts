@@ -2,7 +2,6 @@
  * A process that opens a store, sends how long that took, and then runs tasks. It imports nothing
  * of the harness, which would load modules of Node.js ahead of the measured start.
  */
-import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { OPENERS, type Store, type StoreModule } from './stores';
@@ -72,7 +71,7 @@ async function main(name: StoreModule, path: string): Promise<void> {
   process.send?.(performance.now() - startMs);
   const run = async (task: Task): Promise<unknown> => process.send?.(await TASKS[task](store));
   process.on('message', (task: Task) => void run(task));
-  await once(process, 'disconnect');
+  await new Promise((resolve) => process.once('disconnect', resolve));
   await store.close();
   process.exit();
 }

@@ -86,7 +86,8 @@ for (const [name, packages] of [
       const failure = { outcome: 'none', message: /unsupported layout version 5/ };
       await t.rejects(guest.put('/keys/d', 'without a host'), failure);
     }
-    await using _successor = hosts === current ? await current.openStore(options) : undefined;
+    await using successor = hosts === current ? await current.openStore(options) : undefined;
+    await successor?.ready();
     await guest.put('/keys/c', 'after the takeover');
     t.equal((await guest.count({ prefix: '/keys/' })).count, 2);
   });

@@ -142,7 +142,7 @@ class Walk implements Survey {
   }
 
   #claim(buffer: ArrayBufferLike, start: number, length: number): void {
-    if (types.isSharedArrayBuffer(buffer) || Reflect.get(buffer, 'resizable') === true) {
+    if (types.isSharedArrayBuffer(buffer) || buffer.resizable) {
       this.#reject('shared or resizable memory');
     }
     if (length === 0) return;

@@ -60,7 +60,7 @@ async function serve(t: Test) {
       authorizationMode: 'AlwaysAllow',
       anonymousAuth: false,
       cache: true,
-    } as Parameters<typeof startApiServer>[0],
+    },
     context,
   );
   const stop = () => api.close().finally(() => replica.close());

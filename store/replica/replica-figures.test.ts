@@ -26,7 +26,6 @@ t.test('figures follow leaders, watches, compaction and writes that fail', async
   await simulator.runUntilSettled(watch.requestProgress());
   await simulator.runUntilSettled(kv.compact(2 as Revision));
   t.match(figures(), { revision: 3, compactRevision: 2, watchers: 1 });
-  await simulator.runUntil('the keys are counted', () => figures().keys !== undefined);
   t.match(figures(), { keys: 2, quotaBytes: 2 ** 31 });
   t.match(figures(), { proposalsPending: 0, proposalsFailed: 0, slowWatchers: 0 });
   await t.rejects(simulator.runUntilSettled(kv.compact(2 as Revision)));

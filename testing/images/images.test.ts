@@ -176,7 +176,7 @@ for (const imageLevel of LEVELS) {
       );
       const { body } = await k.fetch('/api/v1/namespaces/default/pods/a/log?follow=true');
       const lines = createInterface(Readable.fromWeb(body as never))[Symbol.asyncIterator]();
-      return async () => (await lines.next()).value as string | undefined;
+      return async () => (await lines.next()).value;
     };
     const container = {
       name: 'c',

@@ -19,7 +19,7 @@ import { startEtcd } from '../../../cluster-test/launch/etcd-process';
 const skip = whyUnusable('etcd') ?? false;
 
 const pem = (key: KeyObject, type: 'pkcs1' | 'pkcs8' | 'sec1' | 'spki'): string =>
-  key.export({ format: 'pem', type }).toString();
+  key.export({ format: 'pem', type });
 const curve = (namedCurve: string): KeyObject =>
   generateKeyPairSync('ec', { namedCurve }).privateKey;
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 });

@@ -50,7 +50,7 @@ t.test('each prefix has one row, and a limit keeps the largest and sums the rest
     depth: fc.constantFrom(1, 2, 3),
     separator: fc.constantFrom('/', ':', '::'),
   });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.uniqueArray(key, { minLength: 200 }),
     query,
     async (keys, query) => {

@@ -189,7 +189,7 @@ class Walk {
     const conformed = list.map((item, index) => {
       this.#path.push(index);
       const isReplaced = item === null && items?.default !== undefined && !this.#mayBeNull(items);
-      const found = this.value(items, isReplaced ? (items.default ?? null) : item, isKept);
+      const found = this.value(items, isReplaced ? items.default : item, isKept);
       this.#path.pop();
       return found;
     });

@@ -146,10 +146,7 @@ export const domainPrefixedPath: Check = present((value, at) => {
   }
   const pattern = "[A-Za-z0-9/\\-._~%!$&'()*+,;=:]+";
   const problems = mismatch(path, new RegExp(`^${pattern}$`), 'Invalid path', pattern);
-  return [
-    ...dnsSubdomain(host, at),
-    ...problems.map((problem) => invalidField(at, path as Json, problem)),
-  ];
+  return [...dnsSubdomain(host, at), ...problems.map((problem) => invalidField(at, path, problem))];
 });
 
 /** A whole number that is not negative, or a percentage. */
