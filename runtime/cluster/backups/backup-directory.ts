@@ -23,6 +23,8 @@ export interface BackupDirectoryOptions {
   readonly logs: () => Promise<LogMarks | undefined>;
   /** Writes a snapshot of the store to a file. An error from `onProgress` must end it. */
   readonly download: (path: string, onProgress: OnProgress) => Promise<unknown>;
+  /** The cluster's current revision. */
+  readonly revision: () => Promise<number>;
   readonly warn: (line: string) => void;
 }
 
@@ -36,7 +38,10 @@ export class BackupDirectory {
     this.#options = options;
   }
 
-  /** The backups up to `nowMs`, oldest first. Warns of those of another founding. */
+  /**
+   * The backups up to `nowMs`, oldest first. Warns of those of another founding. If the cluster has
+   * gone back behind the newest, none counts: the next must record that before it has caught up.
+   */
   async list(nowMs: number): Promise<readonly SavedBackup[]> {
     const all = await this.#backupsUpTo(nowMs);
     const logs = all.length === 0 ? undefined : await this.#options.logs();
@@ -52,6 +57,15 @@ export class BackupDirectory {
       );
     }
     if (all.length === 0) await this.#warnOfOtherCluster();
+    const newest = own.at(-1);
+    if (newest !== undefined && (await this.#options.revision()) < newest.revision) {
+      this.#options.warn(
+        `${newest.path} has writes that this cluster lacks, as after a start on an old copy. ` +
+          'That backup is kept. To get them back, stop the cluster, and run keelson snapshot ' +
+          'restore with that file',
+      );
+      return [];
+    }
     return own.map(({ path, timeMs, bytes }) => ({ file: path, time: isoSeconds(timeMs), bytes }));
   }
 

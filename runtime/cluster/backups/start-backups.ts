@@ -54,6 +54,10 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
     const own = await askEndpoint({ network, clock }, preferredEndpoint, STATUS_TIMEOUT_MS);
     return { network, endpoints: backupSources(own, endpoints) };
   };
+  const withClient = async <T>(ask: (store: AskedStore) => Promise<T>): Promise<T> => {
+    const client = createKvClient({ ...(await access()), clock, random: systemRandom().random });
+    return ask(client).finally(() => client.close());
+  };
   return runScheduler(options, {
     owner: ownerOf(
       bundleOf === undefined ? instanceId(cluster) : clusterId,
@@ -61,10 +65,8 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
       bundleOf,
     ),
     clusterId,
-    logs: async () => {
-      const client = createKvClient({ ...(await access()), clock, random: systemRandom().random });
-      return logsOf(client).finally(() => client.close());
-    },
+    logs: () => withClient(logsOf),
+    revision: () => withClient((client) => client.currentRevision()),
     download: async (path, onProgress) => {
       // A member's directory may be a link or a mount point.
       const members = requireClusterFile(paths).members.map(({ name }) => paths.member(name));
@@ -99,6 +101,7 @@ export function startMemberBackups(
     owner: ownerOf(clusterId, options.plan, encodeURIComponent(name)),
     clusterId,
     logs: () => logsOf(replica.kv),
+    revision: () => replica.kv.currentRevision(),
     download: async (path, onProgress) => {
       const reading = await replica.kv.openSnapshot({ serializable: false });
       const write = leavingRoom([etcdPaths({ dataDir }).directory]);
@@ -112,10 +115,10 @@ function ownerOf(id: string, { copyId }: BackupPlan, member: string | undefined)
   return [id, copyId, member].filter((part) => part !== undefined).join('-');
 }
 
+type AskedStore = Pick<Replica['kv'], 'currentRevision' | 'status'>;
+
 /** A member that lags, or a cluster in its first moment, may not have recorded a log yet. */
-async function logsOf(
-  store: Pick<Replica['kv'], 'currentRevision' | 'status'>,
-): Promise<LogMarks | undefined> {
+async function logsOf(store: AskedStore): Promise<LogMarks | undefined> {
   await store.currentRevision();
   return (await store.status()).founding?.logs;
 }
