@@ -99,7 +99,7 @@ t.test('connections wait within bounds, and are passed on with their bytes', asy
   isServing = true;
   clock.advance(HELD_LIMITS.pollMs + HELD_LIMITS.heldMsMax);
   t.ok(taken.length === 1 && taken[0] === late && !late.destroyed);
-  t.equal(String(late.read()), sent.join(''));
+  t.equal(String(late.read(late.readableLength)), sent.join(''));
 
   isServing = false;
   const last = connect();

@@ -66,18 +66,6 @@ async function check(path: string): Promise<string> {
   }
 }
 
-/** Real files and virtual time: each goes on while the other does. */
-async function settled<T>(simulator: Simulator, promise: Promise<T>): Promise<T> {
-  let isSettled = false;
-  const settle = (): void => void (isSettled = true);
-  promise.then(settle, settle);
-  while (!isSettled) {
-    await simulator.runFor(10);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-  return promise;
-}
-
 t.test('one flipped bit anywhere in a snapshot is found, and its place is named', async (t) => {
   const { path } = await snapshotFile(t);
   t.equal(await check(path), '50 keys at revision 51');
@@ -312,7 +300,8 @@ t.test('a restored cluster elects a leader and goes on above the old revisions',
   const process = simulator.process('restored');
   const replica = await Replica.open({
     config: { clusterId, ...member!, peers: members, isLogCreationAllowed: false },
-    clock: process.clock,
+    // Virtual time would run ahead of the real disk.
+    clock: new RealClock(),
     random: simulator.random,
     disk,
     network: new SimNetwork(simulator).of(process),
@@ -320,8 +309,8 @@ t.test('a restored cluster elects a leader and goes on above the old revisions',
   });
   const ended = replica.run();
   const put = replica.kv.optimisticPut(utf8('new'), utf8('1'), 0 as Revision);
-  t.equal((await settled(simulator, put)).revision, 1_052);
-  await settled(simulator, replica.close());
+  t.equal((await put).revision, 1_052);
+  await replica.close();
   await ended;
   await disk.close();
 });
