@@ -276,3 +276,17 @@ t.test('a range delete keeps the previous values at the compact revision (S9, S3
   const events = await eventsOf(bench.store, revision);
   t.strictSame([...new Set(events.map(({ previous }) => previous?.value.length))], [1_000]);
 });
+
+t.test('few keys that are too long for a batch are deleted by one record', async (t) => {
+  const recordsFor = async (bytesMax: number): Promise<number> => {
+    const tuning = tuningWith({ batchLimits: { keysMax: 100, bytesMax } });
+    const bench = await Bench.open(undefined, { tuning });
+    await bench.apply({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: 60 });
+    await bench.apply(txnOf(times(4, (i) => put(`${i}`.repeat(100), '', LEASE))));
+    t.equal((await bench.store.attachedKeys(LEASE, { bytesMax: 208 })).length, 3, 'one too many');
+    await bench.apply({ kind: 'leaseRevoke', leaseId: LEASE });
+    t.equal(await bench.keys(), '');
+    return (await readAll(bench.engine, changeBounds(3))).length;
+  };
+  t.same([await recordsFor(400), await recordsFor(399)], [4, 1]);
+});

@@ -261,3 +261,10 @@ t.test('a month of writes takes few periods, each a small share of its age', (t)
   t.equal(appliedBy(earlier, last), 5, 'after the clock was set back, no time is in the future');
   t.end();
 });
+
+t.test('a read of retained events leaves no view open', async (t) => {
+  const bench = await Bench.open(undefined, RETAINS);
+  await bench.apply(put('a', '1'));
+  t.equal((await eventsOf(bench.store, ALL, 2)).length, 1);
+  await t.resolves(bench.store.retire());
+});

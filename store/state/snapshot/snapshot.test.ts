@@ -299,6 +299,15 @@ t.test('a valid stream of another state or cluster is rejected', async (t) => {
   );
 });
 
+t.test('a stream of the same content at another index is rejected', async (t) => {
+  const source = await Bench.open();
+  await source.apply(put('a', '1'));
+  const header = await headerOf(source.store);
+  await source.apply(remove('absent'));
+  const later = await pieces(source.store, new SeededRandom('later'));
+  await t.rejects(receive(header, later), /applied position does not match/);
+});
+
 t.test('an import that has ended no longer has its check, with that index', async (t) => {
   const { store } = await Bench.open();
   const header = await headerOf(store);

@@ -26,19 +26,27 @@ async function restored(revision = BASE, [old, value] = ['1', '4']) {
   return restoreOf(source, revision, 50);
 }
 
-async function restoreOf(source: Bench, revision: typeof BASE, pieceBytes: number) {
+async function restoreOf(
+  source: Bench,
+  revision: typeof BASE,
+  pieceBytes: number,
+  members = MEMBERS,
+) {
   const reading = source.store.export('backup');
   const engine = new MemoryEngine();
   const { header } = await reading.meta();
-  const restore = new StateRestore({ engine, header, memberCount: MEMBERS.length, revision });
+  const restore = new StateRestore({ engine, header, memberCount: members.length, revision });
   for (;;) {
     const piece = await reading.next(pieceBytes);
     if (piece === undefined) break;
     await restore.write(piece);
   }
   reading.close();
-  const position = await restore.finish({ clusterId: NEW_CLUSTER, members: MEMBERS });
-  t.same(position.confState.voters, ['00000000000000aa', '00000000000000bb', '00000000000000cc']);
+  const position = await restore.finish({ clusterId: NEW_CLUSTER, members });
+  t.same(
+    position.confState.voters,
+    members.map(({ memberId }) => memberId),
+  );
   const store = await StateStore.open({ engine, clusterId: NEW_CLUSTER });
   return { source, engine, bench: new Bench(engine, store) };
 }
@@ -65,6 +73,8 @@ t.test('a lock of a shared directory gets a TTL in a cluster', async (t) => {
   t.equal(bench.store.stateHash(), source.store.stateHash());
   await bench.one({ kind: 'leaseRevoke', leaseId: LEASE });
   t.equal((await bench.store.ranges.list(ALL, {})).keyValues.length, 0);
+  const alone = await restoreOf(source, BASE, 50, MEMBERS.slice(0, 1));
+  t.match([...alone.bench.store.leases()], [{ ttlSeconds: LIFELONG_TTL_SECONDS }], 'but not alone');
 });
 
 t.test('old revisions are compacted, so that a stale cache cannot resume', async (t) => {
