@@ -3,7 +3,9 @@ import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { hasCode } from '../../base/error';
+import { RealDisk } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
+import { forgetOwnLog } from '../../store/replica';
 import { salvageRaftState, startRaftNode } from '../raft-entry';
 import { openStore } from '../store-entry';
 import { freeMembers, memberOptions } from './store/test-support';
@@ -319,4 +321,23 @@ t.test('both libraries warn if the options of a first start stay', async (t) => 
     }
     t.strictSame(counts, [0, 1, 0], id);
   }
+});
+
+t.test('openStore: the state of an earlier store does not take the WAL of a new one', async (t) => {
+  const root = t.testdir();
+  const earlier = join(root, 'earlier');
+  const directory = join(root, 'data');
+  const run = async (at: string, keys: number) => {
+    await using store = await openStore({ directory: at, logger: nullLogger });
+    for (let i = 0; i < keys; i++) await store.put(`/${i}`, at);
+  };
+  await run(earlier, 2);
+  await run(directory, 9);
+  await t.resolves(run(directory, 0), 'its own state does');
+  rmSync(join(directory, 'state'), { recursive: true });
+  cpSync(join(earlier, 'state'), join(directory, 'state'), { recursive: true });
+  await t.rejects(run(directory, 0), /state and wal in .* are from different stores/);
+  const disk = new RealDisk(directory);
+  await forgetOwnLog(disk).finally(() => disk.close());
+  await t.resolves(run(directory, 0), 'after a repair, any WAL counts');
 });

@@ -7,7 +7,7 @@ import { cutUnusedTail } from '../../raft/wal/cut-tail';
 import { removeRetained } from '../../raft/wal/retained-log';
 import type { EngineSet } from '../../store/engine';
 import { isShortage } from '../../store/engine/level/errors';
-import { Replica } from '../../store/replica';
+import { Replica, requireOwnLog } from '../../store/replica';
 
 const RETRY_MS = { first: 500, max: 8_000 } as const;
 /** The WAL's preallocated segment. If it is deleted, the member rebuilds it once there is space. */
@@ -22,10 +22,12 @@ type Options = Omit<Parameters<typeof Replica.open>[0], 'engines'> & {
 /** Like `Replica.open`. Each attempt has an engine set of its own. */
 export async function openOnFullDisk(given: Options): Promise<Replica> {
   const { createEngines, waitsForSpace, ...options } = given;
+  const checkLog = (location: string, logId: string): Promise<void> =>
+    requireOwnLog(options.disk, location, logId);
   for (let retries = 0; ; retries++) {
     const engines = createEngines();
     try {
-      return await Replica.open({ ...options, engines });
+      return await Replica.open({ ...options, engines, checkLog });
     } catch (error) {
       if (!isShortage(error, 'space')) throw error;
       await engines.close();

@@ -19,6 +19,7 @@ import {
   NAMESPACE,
   namespaceBounds,
 } from '../mvcc';
+import { forgetOwnLog } from '../replica';
 import { StateStore } from '../state';
 import { walOptions, type OfflineMember } from './offline-member';
 
@@ -42,6 +43,7 @@ export async function repairWal(
   if (isIntact && !wasCut) {
     throw new CommandError(`No corruption found in ${location}/wal: nothing was changed.`);
   }
+  await forgetOwnLog(disk);
   return repairLog({ ...walOptions(member), applied, ...choices });
 }
 

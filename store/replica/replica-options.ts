@@ -151,6 +151,8 @@ export interface ReplicaOptions {
   readonly logger?: Logger;
   /** Is told each step of the start that can take long. */
   readonly onStartStep?: (step: string) => void;
+  /** Rejects if a sole voter's state, in that directory, does not belong to this log. */
+  readonly checkLog?: (stateLocation: string, logId: string) => Promise<void>;
   /** Steps of log, driver and state that tests interrupt. */
   readonly faults?: FaultPoint;
 }

@@ -79,6 +79,9 @@ export class Replica {
       const first = await openFirstStart(options.disk, config);
       wal = await openLog(options, state, first);
       await rejectOldCopy(options, wal);
+      if (isSoleVoter(state.current, config.memberId)) {
+        await options.checkLog?.(state.current.location, wal.identity.logId);
+      }
       const agreedLogs = await first.onLogOpened(wal.identity.logId);
       const rebuiltMs = await lastRebuiltMs(options.disk);
       const clientUrls = await ClientUrls.open(options);

@@ -256,6 +256,11 @@ export class StateStore {
     return this.flusher.request();
   }
 
+  /** The engine's directory. */
+  get location(): string {
+    return this.#engine.location;
+  }
+
   sizeBytes(): Promise<number> {
     return this.#views.use(() => this.#engine.sizeBytes());
   }
