@@ -99,31 +99,28 @@ function setUp(t: Test, keep = 2) {
   return bench;
 }
 
-t.test(
-  'a start on an old copy keeps the backup with the lost writes, however it catches up',
-  async (t) => {
-    const bench = setUp(t);
-    bench.download = (path) => writeSnapshot(path, { puts: bench.revision - 1 });
-    const startAt = async (revision: number) => {
-      await bench.stop();
-      await bench.pass(MINUTE);
-      bench.revision = revision;
-      await bench.start();
-    };
-    await startAt(12);
-    await startAt(12);
-    t.same(bench.names(), [named('120100')], 'the same revision is no fall');
-    await startAt(2);
-    t.match(bench.lines.join(), /120100Z\.snapshot has writes that this cluster lacks/);
-    bench.revision = 32;
-    await bench.pass(3 * HOUR);
-    t.same(
-      bench.names(),
-      ['120100', '120300', '140300', '150300'].map((time) => named(time)),
-    );
+t.test('a start on an old copy keeps the backup with the lost writes', async (t) => {
+  const bench = setUp(t);
+  bench.download = (path) => writeSnapshot(path, { puts: bench.revision - 1 });
+  const startAt = async (revision: number) => {
     await bench.stop();
-  },
-);
+    await bench.pass(MINUTE);
+    bench.revision = revision;
+    await bench.start();
+  };
+  await startAt(12);
+  await startAt(12);
+  t.same(bench.names(), [named('120100')], 'the same revision is no fall');
+  await startAt(2);
+  t.match(bench.lines.join(), /120100Z\.snapshot has writes that this cluster lacks/);
+  bench.revision = 32;
+  await bench.pass(3 * HOUR);
+  t.same(
+    bench.names(),
+    ['120100', '120300', '140300', '150300'].map((time) => named(time)),
+  );
+  await bench.stop();
+});
 
 t.test('a backup is taken at once and at each interval, and the newest are kept', async (t) => {
   const bench = setUp(t);
