@@ -40,29 +40,36 @@ export function amountsJson(amounts: Amounts): JsonObject {
 
 /** The sum per resource. */
 export function sumOf(lists: readonly Amounts[]): Amounts {
-  return lists.reduce((sum, list) => merged(sum, list, (a, b) => a + b), NO_AMOUNTS);
+  return merged(NO_AMOUNTS, lists, plus);
 }
 
 /** What is left of `amounts` without `less`; may be negative. */
 export function differenceOf(amounts: Amounts, less: Amounts): Amounts {
-  return merged(amounts, less, (a, b) => a - b);
+  return merged(amounts, [less], (a, b) => a - b);
 }
 
 /** The maximum per resource. */
 export function largestOf(lists: readonly Amounts[]): Amounts {
   const [first = NO_AMOUNTS, ...others] = lists;
-  return others.reduce((most, list) => merged(most, list, (a, b) => (a > b ? a : b)), first);
+  return merged(first, others, (a, b) => (a > b ? a : b));
 }
 
-function merged(one: Amounts, other: Amounts, join: (a: bigint, b: bigint) => bigint): Amounts {
-  if (other.size === 0) return one;
-  const all = new Map(one);
+type Join = (a: bigint, b: bigint) => bigint;
+
+const plus: Join = (a, b) => a + b;
+
+function merged(first: Amounts, others: readonly Amounts[], join: Join): Amounts {
+  const all = new Map(first);
+  for (const other of others) mergeInto(all, other, join);
+  return all;
+}
+
+function mergeInto(all: Map<string, Quantity>, other: Amounts, join: Join): void {
   for (const [name, right] of other) {
-    const left = one.get(name) ?? ZERO;
+    const left = all.get(name) ?? ZERO;
     const { family } = left.nanos === 0n ? right : left;
     all.set(name, { nanos: join(left.nanos, right.nanos), family });
   }
-  return all;
 }
 
 /** Resources that can be specified at pod level. */
@@ -85,11 +92,13 @@ export function amountsOfPod(spec: Json | undefined, which: 'requests' | 'limits
 /** Like {@link amountsOfPod}, without pod-level resources and overhead. */
 export function amountsOfContainers(spec: Json | undefined, which: 'requests' | 'limits'): Amounts {
   const amounts = (container: Json): Amounts => amountsAt(container, 'resources', which);
-  let besides = NO_AMOUNTS;
+  const besides = new Map<string, Quantity>();
   const before = listAt(spec, 'initContainers').map((container) => {
-    const own = sumOf([besides, amounts(container)]);
-    if (textAt(container, 'restartPolicy') === 'Always') besides = own;
-    return own;
+    const own = amounts(container);
+    // For any other resource, the sidecars alone take no more than they do in the end.
+    const shared = new Map(own.keys().map((name) => [name, besides.get(name) ?? ZERO]));
+    if (textAt(container, 'restartPolicy') === 'Always') mergeInto(besides, own, plus);
+    return sumOf([shared, own]);
   });
   return largestOf([sumOf([...listAt(spec, 'containers').map(amounts), besides]), ...before]);
 }

@@ -45,12 +45,12 @@ export function unlistedSecretProblem(
   if (!TRUE.test(account.metadata.annotations?.[ENFORCE] ?? '')) return undefined;
   const name = account.metadata.name ?? '';
   const because = `is not allowed because service account ${name} does not reference that`;
-  const listed = namesIn(objectsAt(account, 'secrets'));
-  const use = mountedSecrets(pod).find(({ secret }) => !listed.includes(secret));
+  const listed = new Set(namesIn(objectsAt(account, 'secrets')));
+  const use = mountedSecrets(pod).find(({ secret }) => !listed.has(secret));
   if (use !== undefined) return `${use.place} secret.secretName="${use.secret}" ${because} secret`;
-  const pullable = namesIn(objectsAt(account, 'imagePullSecrets'));
+  const pullable = new Set(namesIn(objectsAt(account, 'imagePullSecrets')));
   for (const [i, secret] of namesIn(objectsAt(pod, 'spec', 'imagePullSecrets')).entries()) {
-    if (pullable.includes(secret)) continue;
+    if (pullable.has(secret)) continue;
     return `imagePullSecrets[${String(i)}].name="${secret}" ${because} imagePullSecret`;
   }
   return undefined;

@@ -129,9 +129,8 @@ function judgeNames(
   };
   const plural = judge('plural', resources, 'PluralConflict');
   const singular = judge('singular', resources, 'SingularConflict');
-  const short = asked.shortNames.filter(
-    (name) => !had.shortNames.includes(name) && resources.has(name),
-  );
+  const held = new Set(had.shortNames);
+  const short = asked.shortNames.filter((name) => !held.has(name) && resources.has(name));
   if (short.length > 0) refuse('ShortNamesConflict', short);
   const kind = judge('kind', kinds, 'KindConflict');
   const listKind = judge('listKind', kinds, 'ListKindConflict');

@@ -130,7 +130,7 @@ function textType({ format = '', maxLength, enum: values = [] }: StructuralSchem
   if (maxLength !== undefined) return { ...text, most: charactersMax(maxLength) };
   if (values.length === 0) return text;
   const lengths = values.map((each) => (typeof each === 'string' ? Buffer.byteLength(each) : 0));
-  return { ...text, most: Math.max(...lengths) };
+  return { ...text, most: lengths.reduce((most, each) => Math.max(most, each)) };
 }
 
 /** String formats that rules see as time types, with their minimum and maximum sizes in JSON. */
@@ -153,11 +153,13 @@ export function leastBytes(schema: StructuralSchema): number {
       return 1;
     case 'string':
       return timedTexts[format]?.least ?? 2;
-    case 'object':
+    case 'object': {
+      const names = new Set(required);
       // A field with a default may be omitted.
       return Object.entries(properties)
-        .filter(([name, each]) => required.includes(name) && each.default === undefined)
+        .filter(([name, each]) => names.has(name) && each.default === undefined)
         .reduce((sum, [name, each]) => sum + name.length + leastBytes(each) + 4, 2);
+    }
     default:
       return 2;
   }

@@ -158,11 +158,12 @@ function partErrors(
   const hasStatus = (version: JsonObject): boolean =>
     isJsonObject(objectAt(version, 'subresources')['status']);
   const schemas = partsOf(versions, 'schema', 'validation');
+  const oldByName = Map.groupBy(old, ({ name }) => name);
   return [
     ...schemas.flatMap(({ version, value, at }) => {
       const schema = objectAt(value)['openAPIV3Schema'];
       if (!isJsonObject(schema)) return [];
-      const before = old.find(({ name }) => name === version['name']);
+      const before = oldByName.get(version['name'])?.[0];
       return schemaErrors(schema, `${at}.openAPIV3Schema`, {
         hasStatus: schemas.length === 1 ? versions.some(hasStatus) : hasStatus(version),
         isOld: before !== undefined && sameJson(before['schema'], value),
@@ -263,9 +264,11 @@ function changeErrors(spec: JsonObject, old: KubernetesObject): Errors {
 
 /** A version in which objects may still be stored cannot be removed. */
 function storedVersionErrors(definition: KubernetesObject, gates: FeatureGates): Errors {
-  const names = objectsAt(definition, 'spec', 'versions').map((version) => textAt(version, 'name'));
+  const names = new Set(
+    objectsAt(definition, 'spec', 'versions').map((version) => textAt(version, 'name')),
+  );
   return textsAt(definition, 'status', 'storedVersions').flatMap((stored, i) => {
-    if (names.includes(stored)) return [];
+    if (names.has(stored)) return [];
     const advice =
       `missing from spec.versions; ${stored} was previously a storage version, and must remain ` +
       'in spec.versions until a storage migration ensures no data remains persisted in ' +

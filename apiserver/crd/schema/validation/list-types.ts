@@ -80,10 +80,15 @@ function keyErrors(schema: JsonObject, at: string): Errors {
     return [...errors, invalidField(`${at}.items.type`, type, text)];
   }
   const seen = new Set<string>();
+  const required = new Set(textsAt(items, 'required'));
   for (const key of keys) {
     if (objectAt(items, 'properties')[key] === undefined) {
       errors.push(invalidField(place, keys, 'entries must all be names of item properties'));
-    } else appendErrors(errors, keyPropertyErrors(items, key, `${at}.items.properties[${key}]`));
+    } else
+      appendErrors(
+        errors,
+        keyPropertyErrors(items, key, required.has(key), `${at}.items.properties[${key}]`),
+      );
     if (seen.has(key)) {
       errors.push(invalidField(place, keys, 'must not contain duplicate entries'));
     }
@@ -93,7 +98,12 @@ function keyErrors(schema: JsonObject, at: string): Errors {
 }
 
 /** A key must be a scalar that every item has. */
-function keyPropertyErrors(items: JsonObject, key: string, at: string): Errors {
+function keyPropertyErrors(
+  items: JsonObject,
+  key: string,
+  isRequired: boolean,
+  at: string,
+): Errors {
   const property = objectAt(items, 'properties', key);
   const errors: FieldError[] = [];
   const type = textAt(property, 'type');
@@ -102,7 +112,7 @@ function keyPropertyErrors(items: JsonObject, key: string, at: string): Errors {
     errors.push(invalidField(`${at}.type`, 'object', text));
   }
   const reason = 'this property is in x-kubernetes-list-map-keys, so it';
-  if (!textsAt(items, 'required').includes(key) && property['default'] === undefined) {
+  if (!isRequired && property['default'] === undefined) {
     const text = `${reason} must have a default or be a required property`;
     errors.push(requiredField(`${at}.default`, text));
   }

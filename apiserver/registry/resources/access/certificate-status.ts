@@ -40,11 +40,10 @@ export const signing = (
   gates: FeatureGates,
 ): Pick<Strategy, 'prepareForStatusUpdate' | 'validateStatusUpdate'> => ({
   prepareForStatusUpdate: (request, old, { now }) => {
-    const conditions = timed(request, old, now).map((condition) => {
-      const type = textAt(condition, 'type');
-      const [decided] = decisions.includes(type) ? ofType(old, type) : [];
-      return decided ?? condition;
-    });
+    const decided = new Map(decisions.map((type) => [type, ofType(old, type)[0]]));
+    const conditions = timed(request, old, now).map(
+      (condition) => decided.get(textAt(condition, 'type')) ?? condition,
+    );
     return withStatus(request, old, { ...objectAt(request, 'status'), conditions });
   },
   validateStatusUpdate: (request, old) => [

@@ -43,16 +43,20 @@ export function without(...names: readonly (FieldName | PrefixedKey)[]): Fill {
 const NANOS_PER_MILLI = 1_000_000n;
 
 /** Rounds the amounts of a ResourceList away from zero, to thousandths. */
-export const roundedAmounts: Fill = (list) =>
-  Object.keys(list).reduce((rounded, name) => {
+export const roundedAmounts: Fill = (list) => {
+  let rounded: Record<string, Json | undefined> | undefined;
+  for (const name of Object.keys(list)) {
     const amount = textAt(list, name);
     // In canonical form, only these suffixes can be finer.
     const quantity = /[un]$|e-/i.test(amount) ? parseQuantity(amount) : undefined;
-    if (quantity === undefined) return rounded;
+    if (quantity === undefined) continue;
     const carry = quantity.nanos < 0n ? 1n - NANOS_PER_MILLI : NANOS_PER_MILLI - 1n;
     const nanos = ((quantity.nanos + carry) / NANOS_PER_MILLI) * NANOS_PER_MILLI;
-    return withField(rounded, name, formatQuantity({ family: quantity.family, nanos }));
-  }, list);
+    const text = formatQuantity({ family: quantity.family, nanos });
+    if (text !== amount) (rounded ??= { ...list })[name] = text;
+  }
+  return rounded ?? list;
+};
 
 /** Rounds `resources.limits` and `resources.requests`. */
 export const roundedResources = inside(

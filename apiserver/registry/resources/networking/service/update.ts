@@ -66,11 +66,10 @@ function withAddress(spec: JsonObject, before: JsonObject): JsonObject {
 function withNodePorts(spec: JsonObject, before: JsonObject): readonly JsonObject[] {
   const ports = listAt(spec, 'ports') as readonly JsonObject[];
   const taken = new Set(ports.map((port) => numberAt(port, 'nodePort') ?? 0));
+  const known = Map.groupBy(listAt(before, 'ports'), (port) => textAt(port, 'name'));
   return ports.map((port) => {
     if ((numberAt(port, 'nodePort') ?? 0) !== 0) return port;
-    const same = listAt(before, 'ports').find(
-      (each) => textAt(each, 'name') === textAt(port, 'name'),
-    );
+    const same = known.get(textAt(port, 'name'))?.[0];
     const number = numberAt(same, 'nodePort') ?? 0;
     if (taken.has(number)) return port;
     return { ...port, nodePort: number };
@@ -89,10 +88,10 @@ function withoutUseless(spec: JsonObject, before: JsonObject): JsonObject {
   }
   const kept = withoutFields(spec, ...fields);
   if (!lost(hasNodePorts)) return kept;
-  const known = listAt(before, 'ports').map((port) => numberAt(port, 'nodePort'));
+  const known = new Set(listAt(before, 'ports').map((port) => numberAt(port, 'nodePort')));
   const ports = listAt(spec, 'ports') as readonly JsonObject[];
   const isUnchanged = ports.every(
-    ({ nodePort }) => nodePort === undefined || known.includes(nodePort as number),
+    ({ nodePort }) => nodePort === undefined || known.has(nodePort as number),
   );
   return isUnchanged
     ? { ...kept, ports: ports.map((port) => withoutFields(port, 'nodePort')) }

@@ -102,10 +102,12 @@ function restarts(container: JsonObject | undefined, spec: JsonObject, exitCode:
 }
 
 function allocatedResources(containers: ReadonlyMap<string, JsonObject>): Check {
+  const checks = new Map<JsonObject, Check>();
   return object(({ name, allocatedResourcesStatus }, at) => {
     if (allocatedResourcesStatus === undefined) return [];
     const container = containers.get(textAt(name));
-    const requested = container === undefined ? all() : requestedBy(container);
+    const requested =
+      container === undefined ? all() : checks.getOrInsertComputed(container, requestedBy);
     const check = each(fields({ name: requested, resources: resourceHealth }));
     return check(allocatedResourcesStatus, `${at}.allocatedResourcesStatus`);
   });
