@@ -1,8 +1,9 @@
 /** The fields that an applied configuration owns, and its validation (K55). */
+import { ErrorBudget } from '../machinery/error-budget';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../machinery/object';
 import { elementText, MEMBER, nodeOf, type FieldSet } from './field-set';
-import { itemName, namedItems, UnnamedItem } from './list-items';
+import { itemName, namedItems, whyUnnamed } from './list-items';
 import { fieldTypeOf, type ListType, type MapType, type MergeType } from './merge-type';
 
 /**
@@ -51,10 +52,22 @@ export function configurationProblem(
   configuration: JsonObject,
 ): string | undefined {
   const problems: string[] = [];
-  checkValue({ type, value: configuration, path: '' }, problems);
+  const budget = new ErrorBudget();
+  checkValue({ type, value: configuration, path: '' }, (each) =>
+    problems.push(budget.spendOn(each)),
+  );
   if (problems.length <= 1) return problems[0];
   return ['errors:', ...problems.map((each) => `  ${each}`)].join('\n');
 }
+
+/** Whether {@link configurationProblem} finds none, however many there are. */
+export function fitsType(type: MergeType, value: JsonObject): boolean {
+  let fits = true;
+  checkValue({ type, value, path: '' }, () => (fits = false));
+  return fits;
+}
+
+type Report = (problem: string) => void;
 
 interface Checked {
   readonly type: MergeType;
@@ -62,15 +75,15 @@ interface Checked {
   readonly path: string;
 }
 
-function checkValue({ type, value, path }: Checked, problems: string[]): void {
+function checkValue({ type, value, path }: Checked, report: Report): void {
   const { scalar, list, map } = type;
   const add = (problem: string): void => {
-    problems.push(path === '' ? problem : `${path}: ${problem}`);
+    report(path === '' ? problem : `${path}: ${problem}`);
   };
   if (value === null) return;
   const isScalar = !isJsonObject(value) && !isJsonArray(value);
-  if (isJsonObject(value) && map !== undefined) checkFields(map, value, path, problems);
-  else if (isJsonArray(value) && list !== undefined) checkItems(list, value, path, problems);
+  if (isJsonObject(value) && map !== undefined) checkFields(map, value, path, report);
+  else if (isJsonArray(value) && list !== undefined) checkItems(list, value, path, report);
   else if (map !== undefined && !(isScalar && scalar !== undefined)) {
     add(`expected map, got &{${goText(value)}}`);
   } else if (scalar === undefined) add(`expected list, got &{${goText(value)}}`);
@@ -87,38 +100,28 @@ function checkValue({ type, value, path }: Checked, problems: string[]): void {
   }
 }
 
-function checkFields(map: MapType, object: JsonObject, path: string, problems: string[]): void {
+function checkFields(map: MapType, object: JsonObject, path: string, report: Report): void {
   for (const [name, value] of Object.entries(object)) {
     const type = map.field(name) ?? map.values;
     const at = `${path}.${name}`;
-    if (type === undefined) problems.push(`${at}: field not declared in schema`);
-    else if (value !== undefined) checkValue({ type, value, path: at }, problems);
+    if (type === undefined) report(`${at}: field not declared in schema`);
+    else if (value !== undefined) checkValue({ type, value, path: at }, report);
   }
 }
 
-function checkItems(
-  list: ListType,
-  items: readonly Json[],
-  path: string,
-  problems: string[],
-): void {
+function checkItems(list: ListType, items: readonly Json[], path: string, report: Report): void {
   const seen = new Set<string>();
   for (const [index, item] of items.entries()) {
-    let name = `i:${String(index)}`;
-    if (!list.isAtomic) {
-      try {
-        name = itemName(list, item);
-      } catch (error) {
-        if (!(error instanceof UnnamedItem)) throw error;
-        problems.push(`${path}: element ${String(index)}: ${error.message}`);
-        return;
-      }
+    const name = list.isAtomic ? `i:${String(index)}` : itemName(list, item);
+    if (name === undefined) {
+      report(`${path}: element ${String(index)}: ${whyUnnamed(list, item)}`);
+      return;
     }
     if (seen.has(name)) {
-      problems.push(`${path}: duplicate entries for key ${elementText(name)}`);
+      report(`${path}: duplicate entries for key ${elementText(name)}`);
     }
     seen.add(name);
-    checkValue({ type: list.items, value: item, path: path + elementText(name) }, problems);
+    checkValue({ type: list.items, value: item, path: path + elementText(name) }, report);
   }
 }
 

@@ -1,4 +1,5 @@
 /** The 409 for an apply that would change fields owned by other managers (K39, K55). */
+import { ErrorBudget } from '../machinery/error-budget';
 import { ApiError } from '../machinery/status';
 import { pathsOf } from './field-set';
 import type { Owner } from './managed-fields';
@@ -6,9 +7,17 @@ import type { OwnerConflicts } from './ownership';
 
 /** Builds the error, with one cause per field. Clients show its message to users. */
 export function conflictError(conflicts: readonly OwnerConflicts[]): ApiError {
+  const budget = new ErrorBudget();
   const sorted = conflicts
     .toSorted((a, b) => (sortKey(a.owner) < sortKey(b.owner) ? -1 : 1))
-    .map(({ owner, fields }) => ({ name: ownerText(owner), paths: pathsOf(fields) }));
+    .map(({ owner, fields }) => {
+      const name = ownerText(owner);
+      const paths = Array.from(pathsOf(fields), (path) => {
+        budget.spendOn(`conflict with ${name}: ${path}`);
+        return path;
+      });
+      return { name, paths };
+    });
   const causes = sorted.flatMap(({ name, paths }) =>
     paths.map((field) => ({
       reason: 'FieldManagerConflict',

@@ -14,6 +14,7 @@ import {
   MEMBER,
   nodeOf,
   union,
+  unionOfAll,
   type FieldSet,
 } from './field-set';
 import type { ManagedEntry } from './managed-fields';
@@ -85,8 +86,8 @@ async function restored(
 
 function fieldsByVersion(entries: readonly ManagedEntry[]): ReadonlyMap<string, FieldSet> {
   const fields = new Map<string, FieldSet>();
-  for (const entry of entries) {
-    fields.set(entry.apiVersion, union(fields.get(entry.apiVersion) ?? {}, entry.fields));
+  for (const [apiVersion, group] of Map.groupBy(entries, (entry) => entry.apiVersion)) {
+    fields.set(apiVersion, unionOfAll(group.map((entry) => entry.fields)));
   }
   return fields;
 }

@@ -29,6 +29,8 @@ interface Rule {
   readonly onlyLeft: boolean;
   readonly onlyRight: boolean;
   readonly both: boolean;
+  /** Replaces {@link isMember} for the nodes of the right operand. */
+  readonly isRightMember?: (node: FieldSet) => boolean;
 }
 
 const unionRule: Rule = { onlyLeft: true, onlyRight: true, both: true };
@@ -39,6 +41,13 @@ const intersectionRule: Rule = { onlyLeft: false, onlyRight: false, both: true }
 export function union(left: FieldSet, right: FieldSet): FieldSet {
   if (isNothing(left)) return right;
   return isNothing(right) ? left : combineChildren(left, right, unionRule);
+}
+
+/** Fields of any of the sets. Joining halves copies a field once per level, not once per set. */
+export function unionOfAll(sets: readonly FieldSet[]): FieldSet {
+  if (sets.length <= 1) return sets[0] ?? NO_FIELDS;
+  const half = sets.length >> 1;
+  return union(unionOfAll(sets.slice(0, half)), unionOfAll(sets.slice(half)));
 }
 
 /** Fields of `left` that are not in `right`. Descendants of a member of `right` are kept. */
@@ -55,6 +64,26 @@ export function intersection(left: FieldSet, right: FieldSet): FieldSet {
 export function isNothing(set: FieldSet): boolean {
   for (const name in set) if (name !== self) return false;
   return true;
+}
+
+/** {@link difference} and {@link intersection} of any number of sets with one other. */
+export interface Operand {
+  takenFrom(left: FieldSet): FieldSet;
+  sharedWith(left: FieldSet): FieldSet;
+}
+
+/**
+ * Each call costs only the size of `left`. `isNothing` lists all names of a node before it sees the
+ * first, so it is asked once for each node of `right`.
+ */
+export function operandOf(right: FieldSet): Operand {
+  if (isNothing(right)) return { takenFrom: (left) => left, sharedWith: () => NO_FIELDS };
+  const members = new Map<FieldSet, boolean>();
+  const isRightMember = (node: FieldSet): boolean => members.getOrInsertComputed(node, isMember);
+  return {
+    takenFrom: (left) => combineChildren(left, right, { ...differenceRule, isRightMember }),
+    sharedWith: (left) => combineChildren(left, right, { ...intersectionRule, isRightMember }),
+  };
 }
 
 /** Whether a node below the root is in the set itself, not only something below it. */
@@ -95,7 +124,7 @@ function combineNodes(
   if (right === undefined) return rule.onlyLeft ? left : undefined;
   if (left === undefined) return rule.onlyRight ? right : undefined;
   const isLeft = isMember(left);
-  const isRight = isMember(right);
+  const isRight = (rule.isRightMember ?? isMember)(right);
   const isIn = isLeft ? (isRight ? rule.both : rule.onlyLeft) : isRight && rule.onlyRight;
   return nodeOf(combineChildren(left, right, rule), isIn);
 }
@@ -145,18 +174,16 @@ function readName(name: string): string {
 }
 
 /** All fields of a set as readable paths, such as `.spec.containers[name="a"].image`. */
-export function pathsOf(set: FieldSet): readonly string[] {
+export function* pathsOf(set: FieldSet, prefix = ''): Generator<string> {
   const names = Object.keys(set)
     .filter((name) => name !== self)
     .sort();
   const nodes = names.map((name) => ({
-    text: elementText(name),
+    text: prefix + elementText(name),
     node: childOf(set, name) ?? MEMBER,
   }));
-  return [
-    ...nodes.filter(({ node }) => isMember(node)).map(({ text }) => text),
-    ...nodes.flatMap(({ text, node }) => pathsOf(node).map((path) => text + path)),
-  ];
+  for (const { text, node } of nodes) if (isMember(node)) yield text;
+  for (const { text, node } of nodes) yield* pathsOf(node, text);
 }
 
 /** One step of a path. */

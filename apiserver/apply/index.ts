@@ -1,5 +1,5 @@
 /** Ownership of fields and server-side apply (K54, K55). Version conversion is injected. */
-export { configurationProblem } from './configuration';
+export { configurationProblem, fitsType } from './configuration';
 export { difference, intersection, isNothing, type FieldSet } from './field-set';
 export {
   ownerId,

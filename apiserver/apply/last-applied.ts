@@ -9,7 +9,7 @@ import { canonicalJson, isJsonObject, parseJsonText } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 import { escapeLikeGo } from '../schema';
 import { compareObjects } from './compare';
-import { configurationProblem, fieldsOf } from './configuration';
+import { fitsType, fieldsOf } from './configuration';
 import { difference, NO_FIELDS, type FieldSet } from './field-set';
 import type { MergeType } from './merge-type';
 
@@ -25,7 +25,7 @@ export function lastAppliedFields(type: MergeType, apiVersion: string, live: Jso
   const parsed = parseJsonText(annotationOf(live) ?? '');
   const applied = parsed.kind === 'parsed' ? parsed.value : undefined;
   if (!isJsonObject(applied) || applied['apiVersion'] !== apiVersion) return NO_FIELDS;
-  if (configurationProblem(type, applied) !== undefined) return NO_FIELDS;
+  if (!fitsType(type, applied)) return NO_FIELDS;
   const changes = compareObjects(type, applied, live);
   return difference(difference(fieldsOf(type, applied), changes.set), changes.removed);
 }

@@ -10,51 +10,41 @@ export interface NamedItem {
   readonly item: Json;
 }
 
-/** Thrown for a list item that cannot be identified. The message is that of Kubernetes. */
-export class UnnamedItem extends Error {
-  override readonly name = 'UnnamedItem';
-}
-
-/** The name of an item; throws {@link UnnamedItem}. */
-export function itemName(list: ListType, item: Json): string {
-  return list.keys.length > 0 ? keyedName(list, item) : setName(item);
-}
-
-function keyedName(list: ListType, item: Json): string {
-  const start = 'associative list with keys';
-  if (item === null) throw new UnnamedItem(`${start} may not have a null element`);
-  if (!isJsonObject(item)) throw new UnnamedItem(`${start} may not have non-map elements`);
+/** The name of an item; undefined if it cannot be identified. */
+export function itemName(list: ListType, item: Json): string | undefined {
+  if (list.keys.length === 0) {
+    return item === null || isJsonObject(item) || isJsonArray(item) ? undefined : valueName(item);
+  }
+  if (!isJsonObject(item)) return undefined;
   const keys: [string, Json][] = [];
   for (const key of list.keys) {
     const value = item[key] === null ? null : (item[key] ?? list.defaultOf(key));
     if (value !== undefined) keys.push([key, value]);
   }
-  if (keys.length > 0) return keyName(keys);
-  const names = list.keys.map((key) => JSON.stringify(key)).join(' ');
-  throw new UnnamedItem(
-    `${start} has an element that omits all key fields [${names}] ` +
-      `(and doesn't have default values for any key fields)`,
-  );
+  return keys.length > 0 ? keyName(keys) : undefined;
 }
 
-function setName(item: Json): string {
-  const start = 'associative list without keys has an element';
-  if (item === null) throw new UnnamedItem(`${start} that's an explicit null`);
-  if (isJsonObject(item)) throw new UnnamedItem(`${start} that's a map type`);
-  if (!isJsonArray(item)) return valueName(item);
-  throw new UnnamedItem('not supported: associative list with lists as elements');
+/** Kubernetes' message for an item that has no name. */
+export function whyUnnamed(list: ListType, item: Json): string {
+  if (list.keys.length === 0) {
+    const start = 'associative list without keys has an element';
+    if (item === null) return `${start} that's an explicit null`;
+    if (isJsonObject(item)) return `${start} that's a map type`;
+    return 'not supported: associative list with lists as elements';
+  }
+  const start = 'associative list with keys';
+  if (item === null) return `${start} may not have a null element`;
+  if (!isJsonObject(item)) return `${start} may not have non-map elements`;
+  const names = list.keys.map((key) => JSON.stringify(key)).join(' ');
+  return (
+    `${start} has an element that omits all key fields [${names}] ` +
+    `(and doesn't have default values for any key fields)`
+  );
 }
 
 /** All items with their names. An item without a valid key is named by its index. */
 export function namedItems(list: ListType, items: readonly Json[]): readonly NamedItem[] {
-  return items.map((item, index) => {
-    try {
-      return { name: itemName(list, item), item };
-    } catch (error) {
-      if (!(error instanceof UnnamedItem)) throw error;
-      return { name: `i:${String(index)}`, item };
-    }
-  });
+  return items.map((item, index) => ({ name: itemName(list, item) ?? `i:${String(index)}`, item }));
 }
 
 /** Whether a set has an item that is identified only by its index. */

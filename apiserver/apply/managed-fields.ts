@@ -7,7 +7,7 @@ import { textAt } from '../machinery/fields';
 import { isJsonArray, isJsonObject, sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { parseTime } from '../machinery/time';
-import { isNothing, readFieldSet, union, type FieldSet } from './field-set';
+import { isNothing, readFieldSet, unionOfAll, type FieldSet } from './field-set';
 
 /** The identity of an entry: its manager, and how that manager wrote. */
 export interface Owner {
@@ -150,7 +150,7 @@ function asOne(group: readonly ManagedEntry[]): ManagedEntry {
     apiVersion: newest?.apiVersion ?? '',
     subresource: '',
     time: newest?.time,
-    fields: group.reduce<FieldSet>((fields, each) => union(fields, each.fields), {}),
+    fields: unionOfAll(group.map(({ fields }) => fields)),
   };
 }
 

@@ -3,10 +3,10 @@
  * them. The server neither shows nor loses them. Types are those of the server's version.
  */
 import { objectAt } from '../machinery/fields';
-import { isJsonArray, isJsonObject, sameJson } from '../machinery/json';
+import { canonicalJson, isJsonArray, isJsonObject, sameJson } from '../machinery/json';
 import type { Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { compareObjects } from './compare';
-import { childOf, difference, intersection, nodeOf, union, type FieldSet } from './field-set';
+import { childOf, difference, nodeOf, operandOf, union, type FieldSet } from './field-set';
 import { namedItems } from './list-items';
 import { ownerId, readManagedFields, writeManagedFields } from './managed-fields';
 import type { ListType, MapType, MergeType } from './merge-type';
@@ -29,12 +29,12 @@ export function withNewerFields(
   const now = readManagedFields(object.metadata['managedFields']);
   // Without entries, the client has reset them.
   if ('invalid' in before || 'invalid' in now || now.length === 0) return whole;
-  const present = compareObjects(type, object, whole).set;
+  const present = operandOf(compareObjects(type, object, whole).set);
   const entries = new Map(now.map((entry) => [ownerId(entry), entry]));
   for (const old of before) {
     const newer = newerPart(type, old.fields);
     const entry = entries.get(ownerId(old)) ?? { ...old, fields: {} };
-    const fields = union(difference(entry.fields, newer), intersection(newer, present));
+    const fields = union(difference(entry.fields, newer), present.sharedWith(newer));
     entries.set(ownerId(old), { ...entry, fields });
   }
   const managedFields = writeManagedFields([...entries.values()]);
@@ -52,14 +52,14 @@ function known({ list, map, scalar }: MergeType, value: Json): Json {
     return items.every((item, index) => item === value[index]) ? value : items;
   }
   if (map === undefined || !isJsonObject(value)) return value;
-  let result = value;
+  let result: Record<string, Json | undefined> | undefined;
   for (const name in value) {
     const field = value[name] ?? null;
     const type = typeOfField(map, name);
     const shown = type && known(type, field);
-    if (shown !== field) result = { ...result, [name]: shown };
+    if (shown !== field) (result ??= { ...value })[name] = shown;
   }
-  return result;
+  return result ?? value;
 }
 
 /** Puts the newer fields of `stored` back into `value`, wherever their parent still exists. */
@@ -93,15 +93,17 @@ function restoredItems(list: ListType, items: readonly Json[], stored: readonly 
   const shown = stored.map((item) => known(list.items, item));
   const keys = keysOf(list, items);
   const storedKeys = keysOf(list, shown);
-  const free = new Set(stored.keys());
-  const take = (isSame: (index: number) => boolean): Json | undefined => {
-    const index = [...free].find(isSame) ?? -1;
-    free.delete(index);
-    return stored[index];
-  };
-  const equals = items.map((item) => take((index) => sameJson(item, shown[index])));
+  // Last to first, so that `pop` takes the first index of a group.
+  const indexes = [...stored.keys()].reverse();
+  const byContent = Map.groupBy(indexes, (index) => canonicalJson(shown[index] ?? null));
+  const equals = items.map((item) => byContent.get(canonicalJson(item))?.pop());
+  const taken = new Set(equals);
+  const byKey = Map.groupBy(
+    indexes.filter((index) => !taken.has(index)),
+    (index) => storedKeys[index],
+  );
   return items.map((item, at) => {
-    const old = equals[at] ?? take((index) => storedKeys[index] === keys[at]);
+    const old = stored[equals[at] ?? byKey.get(keys[at])?.pop() ?? -1];
     return old === undefined ? item : (restored(list.items, item, old) ?? item);
   });
 }

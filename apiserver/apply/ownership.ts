@@ -8,11 +8,12 @@
 import { andThen, type Eventual } from '../../base/async/eventual';
 import { sameJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
+import { SizeBudget } from '../machinery/size-budget';
 import { ApiError, isApiError } from '../machinery/status';
 import { compareObjects, type Changes } from './compare';
 import { fieldsOf } from './configuration';
 import { withoutDropped } from './dropped-fields';
-import { difference, intersection, isNothing, union, type FieldSet } from './field-set';
+import { isNothing, operandOf, union, type FieldSet, type Operand } from './field-set';
 import { hasUnnamedItem } from './list-items';
 import { capUpdates, ownerId, type ManagedEntry, type Owner } from './managed-fields';
 import { mergeConfiguration } from './merge';
@@ -31,7 +32,16 @@ export interface OwnedWrite {
 }
 
 /** The changes of a write, by `apiVersion`. */
-type VersionedChanges = ReadonlyMap<string, Changes>;
+type VersionedChanges = ReadonlyMap<string, PreparedChanges>;
+
+/** Changes that are ready to be compared with the fields of many managers. */
+interface PreparedChanges extends Changes {
+  readonly operands: Readonly<Record<keyof Changes, Operand>>;
+}
+
+function prepared({ set, removed }: Changes): PreparedChanges {
+  return { set, removed, operands: { set: operandOf(set), removed: operandOf(removed) } };
+}
 
 /** The new object of a write in one version. */
 type NewObjectIn = (form: VersionForm, apiVersion: string) => Eventual<JsonObject>;
@@ -58,15 +68,29 @@ function byVersion(
   owners: readonly Owner[],
   changesIn: (form: VersionForm, apiVersion: string) => Eventual<Changes>,
 ): Eventual<VersionedChanges> {
-  let all: Eventual<Map<string, Changes>> = new Map<string, Changes>();
-  for (const { apiVersion } of owners) {
-    all = andThen(all, (known: Map<string, Changes>) => {
-      const form = known.has(apiVersion) ? undefined : kind.version(apiVersion);
+  let all: Eventual<Map<string, PreparedChanges>> = new Map<string, PreparedChanges>();
+  for (const apiVersion of new Set(owners.map((owner) => owner.apiVersion))) {
+    all = andThen(all, (known: Map<string, PreparedChanges>) => {
+      const form = kind.version(apiVersion);
       if (form === undefined) return known;
-      return andThen(changesIn(form, apiVersion), (changes) => known.set(apiVersion, changes));
+      return andThen(changesIn(form, apiVersion), (changes) =>
+        known.set(apiVersion, prepared(changes)),
+      );
     });
   }
   return all;
+}
+
+/** How many objects of the largest size a write may convert and compare for its managers. */
+const CONVERTED_OBJECTS_MAX = 10;
+
+/** Throws if the object is too large to be converted to the version of each manager. */
+function checkConversions({ kind, entries }: OwnedWrite, object: JsonObject): void {
+  if (entries.length <= CONVERTED_OBJECTS_MAX) return;
+  const versions = new Set(entries.map(({ apiVersion }) => apiVersion));
+  if (versions.size <= CONVERTED_OBJECTS_MAX) return;
+  const budget = new SizeBudget("the object in its managers' versions", CONVERTED_OBJECTS_MAX);
+  for (const each of versions) if (kind.version(each) !== undefined) budget.spendOn(object);
 }
 
 /** An object as clients see it. One that does not exist yet is its type's zero value. */
@@ -80,9 +104,9 @@ function withoutChanges(
   changes: VersionedChanges,
 ): readonly ManagedEntry[] {
   return entries.flatMap((entry) => {
-    const found = changes.get(entry.apiVersion);
+    const found = changes.get(entry.apiVersion)?.operands;
     if (found === undefined) return [];
-    const fields = difference(difference(entry.fields, found.set), found.removed);
+    const fields = found.removed.takenFrom(found.set.takenFrom(entry.fields));
     return isNothing(fields) ? [] : [{ ...entry, fields }];
   });
 }
@@ -93,6 +117,7 @@ export function trackUpdate(
   { old, now }: { readonly old: JsonObject; readonly now: JsonObject },
 ): Eventual<readonly ManagedEntry[]> {
   const { kind, owner, entries, document } = write;
+  checkConversions(write, now);
   // k8s reads the old object in the request's version, so what that version drops is no change.
   const version = kind.version(owner.apiVersion);
   const seen = version ? andThen(version.fromHub(old), (shown) => version.toHub(shown)) : old;
@@ -159,6 +184,7 @@ export async function applyConfiguration(
   const served = await servedAs(form, live);
   const unconverted = mergeConfiguration(form.type, served, configuration);
   const merged = await form.toHub(unconverted);
+  checkConversions(write, merged);
   if (kind.convertsForAllManagers === true) await tryConversions(write, previous, { live, merged });
   const object =
     previous === undefined
@@ -219,7 +245,7 @@ function conflictsOf(
   changes: VersionedChanges,
 ): readonly OwnerConflicts[] {
   return entries.flatMap((owner) => {
-    const fields = intersection(owner.fields, changes.get(owner.apiVersion)?.set ?? {});
+    const fields = changes.get(owner.apiVersion)?.operands.set.sharedWith(owner.fields) ?? {};
     return isNothing(fields) ? [] : [{ owner, fields }];
   });
 }

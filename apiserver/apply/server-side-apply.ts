@@ -2,7 +2,7 @@
 import { ApiError } from '../machinery/status';
 import type { JsonObject, KubernetesObject } from '../machinery/object';
 import { conflictError } from './conflicts';
-import { difference, isNothing } from './field-set';
+import { isNothing, operandOf } from './field-set';
 import { KUBECTL, lastAppliedFields, withLastApplied } from './last-applied';
 import {
   readManagedFields,
@@ -81,9 +81,9 @@ async function appliedByKubectl(
     conflicts,
   }: { readonly live: KubernetesObject; readonly conflicts: readonly OwnerConflicts[] },
 ): Promise<ApplyResult> {
-  const own = lastAppliedFields(form.type, owner.apiVersion, await form.fromHub(live));
+  const own = operandOf(lastAppliedFields(form.type, owner.apiVersion, await form.fromHub(live)));
   const others = conflicts
-    .map((each) => ({ ...each, fields: difference(each.fields, own) }))
+    .map((each) => ({ ...each, fields: own.takenFrom(each.fields) }))
     .filter(({ fields }) => !isNothing(fields));
   if (others.length > 0) return { kind: 'conflict', conflicts: others };
   return applyConfiguration(write, form, { live, configuration, isForced: true });

@@ -2,6 +2,7 @@
  * Field errors, which become the causes of a 422 (K39). Clients and users match on the messages, so
  * they are those of k8s apimachinery/util/validation/field.
  */
+import { ErrorBudget } from './error-budget';
 import type { Json } from './object';
 
 /** The `reason` of a Status cause. */
@@ -24,31 +25,54 @@ export interface FieldError {
   readonly message: string;
 }
 
+/** The budget of the running validation. Validation never waits, so there is at most one. */
+let budget: ErrorBudget | undefined;
+
+/**
+ * Runs a validation that throws `ValidationAborted` once it has made too many. They are counted
+ * where they are made, so that no rule has to pass a budget on.
+ */
+export function withErrorBudget<T>(validate: () => T): T {
+  const outer = budget;
+  budget = new ErrorBudget();
+  try {
+    return validate();
+  } finally {
+    budget = outer;
+  }
+}
+
+/** An error whose message has none of the usual forms. */
+export function fieldError(reason: FieldErrorReason, field: string, message: string): FieldError {
+  budget?.spendOn(`${field}: ${message}`);
+  return { reason, field, message };
+}
+
 /** `spec.containers: Required value: …` */
 export function requiredField(field: string, detail: string): FieldError {
-  return { reason: 'FieldValueRequired', field, message: join('Required value', detail) };
+  return fieldError('FieldValueRequired', field, join('Required value', detail));
 }
 
 /** `metadata.name: Invalid value: "A": …` */
 export function invalidField(field: string, value: Json | undefined, detail: string): FieldError {
   const shown = `Invalid value: ${printValue(value)}`;
-  return { reason: 'FieldValueInvalid', field, message: join(shown, detail) };
+  return fieldError('FieldValueInvalid', field, join(shown, detail));
 }
 
 /** `metadata.finalizers: Forbidden: …` */
 export function forbiddenField(field: string, detail: string): FieldError {
-  return { reason: 'FieldValueForbidden', field, message: join('Forbidden', detail) };
+  return fieldError('FieldValueForbidden', field, join('Forbidden', detail));
 }
 
 /** `spec.items[1]: Duplicate value: "a"` */
 export function duplicateField(field: string, value: Json): FieldError {
   const message = `Duplicate value: ${printValue(value)}`;
-  return { reason: 'FieldValueDuplicate', field, message };
+  return fieldError('FieldValueDuplicate', field, message);
 }
 
 /** `spec.x: Not found: "a"` */
 export function notFoundField(field: string, value: Json): FieldError {
-  return { reason: 'FieldValueNotFound', field, message: `Not found: ${printValue(value)}` };
+  return fieldError('FieldValueNotFound', field, `Not found: ${printValue(value)}`);
 }
 
 /** `spec.type: Unsupported value: "X": supported values: "A", "B"` */
@@ -60,20 +84,20 @@ export function unsupportedField(
   const list = supported.map((each) => JSON.stringify(each)).join(', ');
   const detail = supported.length === 0 ? '' : `supported values: ${list}`;
   const message = join(`Unsupported value: ${printValue(value)}`, detail);
-  return { reason: 'FieldValueNotSupported', field, message };
+  return fieldError('FieldValueNotSupported', field, message);
 }
 
 /** `data: Too long: may not be more than 10 bytes` */
 export function tooLongField(field: string, bytesMax: number): FieldError {
   const message = `Too long: may not be more than ${String(bytesMax)} bytes`;
-  return { reason: 'FieldValueTooLong', field, message };
+  return fieldError('FieldValueTooLong', field, message);
 }
 
 /** `spec.x: Too many: 5: must have at most 3 items` */
 export function tooManyField(field: string, actual: number, most: number): FieldError {
   const items = most === 1 ? 'item' : 'items';
   const message = `Too many: ${String(actual)}: must have at most ${String(most)} ${items}`;
-  return { reason: 'FieldValueTooMany', field, message };
+  return fieldError('FieldValueTooMany', field, message);
 }
 
 /** The message of a Status with these causes: one text, or `[a, b]` (K39). */

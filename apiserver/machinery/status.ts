@@ -186,8 +186,8 @@ export function resourceVersionConflict(
   return conflict(resource, name, why);
 }
 
-/** A body of 3 MiB can have millions of errors. */
-const CAUSES_MAX = 1000;
+/** How many errors a response lists. */
+export const CAUSES_MAX = 1000;
 
 /** 422: fields that are not valid. `subject.kind` is a Kind, or a resource where K39 says so. */
 export function invalid(

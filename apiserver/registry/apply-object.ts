@@ -8,6 +8,7 @@ import {
   type JsonObject,
   type KubernetesObject,
 } from '../machinery/object';
+import { checkObjectSize } from '../machinery/size-budget';
 import { ApiError, conflict } from '../machinery/status';
 import type { UpdateTarget } from './before-update';
 import { withMetadata } from './object-meta';
@@ -45,6 +46,7 @@ export async function applyObject(
     : { kind: ownedKind(parts, context), form: versionForm(parts, context, definition) };
   const applied = isScale ? SCALE_KIND : definition;
   const owner = { ...ownerOf(parts, context, 'Apply'), apiVersion: apiVersionOf(applied) };
+  checkObjectSize(configuration);
   const problem = configurationProblem(form.type, configuration);
   const apply = async (old: KubernetesObject | undefined): Promise<Proposal> => {
     if (isScale) checkScaleIsTracked(parts, old);
@@ -60,6 +62,7 @@ export async function applyObject(
     const merged = await serverSideApply(request, live);
     const served = fromHub(definition, { ...merged, metadata: objectAt(merged, 'metadata') });
     const object = toDefaultedHub(definition, decode(served));
+    checkObjectSize(object, old);
     const { uid = '' } = object.metadata;
     if (old === undefined && uid !== '') {
       const why = `the provided object specified uid ${uid}, and no existing object was found`;

@@ -1,6 +1,7 @@
 /** Create (K42): admission, server-owned fields, validation, then a put if the key is absent. */
 import { andThen, type Eventual } from '../../base/async/eventual';
 import { generateName } from '../machinery/generate-name';
+import { checkObjectSize } from '../machinery/size-budget';
 import {
   alreadyExists,
   ApiError,
@@ -42,6 +43,7 @@ async function createNamed(
   context: WriteContext,
 ): Promise<StoredObject> {
   const { definition, storage } = parts;
+  checkObjectSize(object);
   const sent = withoutSystemFields(withUniqueOwners(object, context.warn, 'request'));
   const owned = trackOwners(parts, context, { object: sent });
   const admitted = await andThen(owned, (each) => admitNew(parts, each, context));

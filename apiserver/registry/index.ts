@@ -40,7 +40,13 @@ export { bound, checkBinding, checkBindingPreconditions } from './pods/binding';
 export { evictPod } from './pods/eviction';
 export type { Proposal } from './proposal';
 export { RegistryStore } from './registry-store';
-export type { CustomVersion, ResourceDefinition, SubresourceDefinition, Verb } from './resource';
+export type {
+  CustomDecodeOptions,
+  CustomVersion,
+  ResourceDefinition,
+  SubresourceDefinition,
+  Verb,
+} from './resource';
 export {
   builtinResources,
   DEFINITION_FINALIZER,

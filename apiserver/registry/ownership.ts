@@ -1,7 +1,7 @@
 /** Field ownership (K54): connects `apply/` to a resource's versions, schemas and strategy. */
 import { andThen, type Eventual } from '../../base/async/eventual';
 import {
-  configurationProblem,
+  fitsType,
   MergeTypes,
   withOwners,
   type OwnedKind,
@@ -42,7 +42,7 @@ export function versionForm(
   const convertTo = (to: ResourceDefinition) => (object: JsonObject) =>
     'kind' in object ? versions.convert(object as KubernetesObject, to, context.signal) : object;
   const checked = (object: JsonObject): JsonObject => {
-    if (configurationProblem(type, object) !== undefined) onUnfitVersion(context, version);
+    if (!fitsType(type, object)) onUnfitVersion(context, version);
     return object;
   };
   return {

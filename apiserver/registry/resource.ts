@@ -34,11 +34,19 @@ export interface VersionConversion {
   fromStored(object: KubernetesObject): KubernetesObject;
 }
 
+/** How a custom resource is decoded. */
+export interface CustomDecodeOptions {
+  /** Keeps a null that no default replaces, for validation to reject. */
+  readonly keepsNulls: boolean;
+  /** Whether the object replaces a stored one. */
+  readonly isUpdate?: boolean;
+}
+
 /** The parts of a definition that come from a CRD version: its schema and settings. */
 export interface CustomVersion {
   readonly schema: StructuralSchema;
   /** Decodes a parsed body, as the typed decoder does for built-in kinds. */
-  decode(value: JsonObject, options?: { readonly keepsNulls: boolean }): DecodeResult;
+  decode(value: JsonObject, options?: CustomDecodeOptions): DecodeResult;
   /** The fields that `/scale` maps to; undefined if there is no such subresource. */
   readonly scale: ScalePaths | undefined;
   /** Fields that selectors may name. */

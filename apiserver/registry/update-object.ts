@@ -6,6 +6,7 @@
 import { hasSameOwnerOrder, withoutIdleTimes } from '../apply';
 import { encodeJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
+import { checkObjectSize } from '../machinery/size-budget';
 import { isApiError, notFound } from '../machinery/status';
 import type { StoredObject, UpdatedObject, WriteOptions } from '../storage';
 import { admitMutating, admitValidating, requestView } from './admit';
@@ -142,7 +143,9 @@ async function proposal(
 ): Promise<Proposal> {
   if (change.hasOwners === true) return change.apply(old);
   const { object, document } = await change.apply(old && requestView(parts, context, old));
-  return { object: toDefaultedHub(parts.definition, object), document };
+  const hub = toDefaultedHub(parts.definition, object);
+  checkObjectSize(hub, old);
+  return { object: hub, document };
 }
 
 /** The requested object after mutating admission, and the stored one in a comparable form. */

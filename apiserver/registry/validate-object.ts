@@ -6,9 +6,13 @@
  * that writing the stored object back unchanged would not have. Custom resources follow the
  * ratcheting rules of their schema instead.
  */
-import type { FieldError } from '../machinery/field-error';
+import { ValidationAborted } from '../machinery/error-budget';
+import { withErrorBudget, type FieldError } from '../machinery/field-error';
+import { withoutFields } from '../machinery/fields';
+import { sameJson } from '../machinery/json';
 import { withOlderLabelWording } from '../machinery/name-validation';
 import type { KubernetesObject } from '../machinery/object';
+import { checkObjectSize } from '../machinery/size-budget';
 import { invalid } from '../machinery/status';
 import type { BeforeUpdateInput } from './before-update';
 import { specFinalizers } from './finalizers';
@@ -22,20 +26,42 @@ export function createErrors(
   definition: ResourceDefinition,
   object: KubernetesObject,
 ): FieldErrors {
-  return [...validateMetadata(definition, object), ...definition.strategy.validate(object)];
+  checkObjectSize(object);
+  return withErrorBudget(() => [
+    ...validateMetadata(definition, object),
+    ...definition.strategy.validate(object),
+  ]);
 }
 
 /** The errors that an update introduces. */
 export function updateErrors({ definition }: StoreParts, update: BeforeUpdateInput): FieldErrors {
-  const errors = allErrors(definition, update);
+  const { object, old } = update;
+  checkObjectSize(object, old);
+  try {
+    return newErrors(definition, update, allErrors);
+  } catch (error) {
+    // The errors of content that stays as it is stored would all be excused, however many.
+    const isSame = sameJson(withoutFields(object, 'metadata'), withoutFields(old, 'metadata'));
+    if (!(error instanceof ValidationAborted) || !isSame) throw error;
+    return newErrors(definition, update, metadataErrors);
+  }
+}
+
+function newErrors(
+  definition: ResourceDefinition,
+  update: BeforeUpdateInput,
+  errorsOf: typeof allErrors,
+): FieldErrors {
+  const errors = withErrorBudget(() => errorsOf(definition, update));
   if (errors.length === 0) return errors;
   const { old } = update;
   // A subresource's own preconditions, such as that a pod can be resized, are never excused.
   const target = typeof update.target === 'object' ? 'object' : update.target;
-  const existing =
+  const existing = withErrorBudget(() =>
     definition.custom === undefined
-      ? allErrors(definition, { object: writtenBack(definition, old), old, target })
-      : validateMetadata(definition, old).filter(isExcusable);
+      ? errorsOf(definition, { object: writtenBack(definition, old), old, target })
+      : validateMetadata(definition, old).filter(isExcusable),
+  );
   return withoutExisting(errors, existing);
 }
 
@@ -84,11 +110,14 @@ function identityOf({ field, message }: FieldError): string {
 }
 
 function allErrors(definition: ResourceDefinition, update: BeforeUpdateInput): FieldErrors {
-  return [
-    ...validateMetadataUpdate(update.object, update.old),
-    ...validateMetadata(definition, update.object),
-    ...targetErrors(definition, update),
-  ];
+  return [...metadataErrors(definition, update), ...targetErrors(definition, update)];
+}
+
+function metadataErrors(
+  definition: ResourceDefinition,
+  { object, old }: BeforeUpdateInput,
+): FieldErrors {
+  return [...validateMetadataUpdate(object, old), ...validateMetadata(definition, object)];
 }
 
 function targetErrors(

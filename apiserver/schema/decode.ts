@@ -4,10 +4,11 @@
  * in the normal form that `normal-form.ts` describes. Every body and every patched object passes
  * through here, whatever its encoding.
  */
-import { goQuote } from '../machinery/go-quote';
 import { isJsonArray, isJsonObject } from '../machinery/json';
-import { fieldPath, setField } from '../../base/encoding/json-parser';
+import { setField } from '../../base/encoding/json-parser';
 import { JsonNumber, type GroupVersionKind, type Json, type JsonObject } from '../machinery/object';
+import { defaultsBudget, type SizeBudget } from '../machinery/size-budget';
+import { UnknownFields } from '../machinery/unknown-fields';
 import type { BuiltinTypes } from './builtin-types';
 import { decodeScalar, InvalidValue } from './decode-scalars';
 import type { GoType, StructType, UnionType } from './go-types';
@@ -46,7 +47,7 @@ export function decodeTyped(
     const message = `no kind ${JSON.stringify(kind.kind)} is registered for version "${version}"`;
     return { kind: 'invalid', message };
   }
-  const result = decodeDefinition(types, name, { value, at: [] });
+  const result = decodeDefinition(types, name, { value, at: [], budget: defaultsBudget() });
   if (result.kind === 'decoded') return result;
   return { kind: 'invalid', message: decodeErrorPrefix(kind) + result.message };
 }
@@ -56,19 +57,28 @@ export function decodeErrorPrefix({ kind, version }: GroupVersionKind): string {
   return `${kind} in version ${JSON.stringify(version)} cannot be handled as a ${kind}: `;
 }
 
+/** A part of an object. */
+export interface DefinitionValue {
+  readonly value: Json;
+  /** The value's path in the object, for reporting unknown fields. */
+  readonly at: readonly (string | number)[];
+  /** For the zero values that decoding adds. A stored value has none. */
+  readonly budget?: SizeBudget;
+}
+
 /**
- * Decodes a value of one definition, such as the metadata of a custom resource. `at` is its path in
- * the object, for reporting unknown fields. A failure's `message` is Go's, without a prefix.
+ * Decodes a value of one definition, such as the metadata of a custom resource. A failure's
+ * `message` is Go's, without a prefix.
  */
 export function decodeDefinition(
   types: BuiltinTypes,
   name: string,
-  { value, at }: { readonly value: Json; readonly at: readonly (string | number)[] },
+  { value, at, budget }: DefinitionValue,
 ): DecodeResult {
-  const decoder = new Decoder(at);
+  const decoder = new Decoder(at, budget);
   try {
     const object = decoder.struct(types.typeOfDefinition(name), value);
-    return { kind: 'decoded', object, unknownFields: decoder.unknownFields };
+    return { kind: 'decoded', object, unknownFields: decoder.unknownFields.texts };
   } catch (error) {
     if (!(error instanceof InvalidValue)) throw error;
     return { kind: 'invalid', message: error.message };
@@ -89,10 +99,14 @@ class Decoder {
   readonly #goPath: string[] = [];
   /** The innermost struct, for messages. */
   #owner: StructType | undefined;
-  readonly unknownFields: string[] = [];
+  readonly #budget: SizeBudget | undefined;
+  /** Go's decoders of unions are not strict: unknown fields below them are not reported. */
+  #unionDepth = 0;
+  readonly unknownFields = new UnknownFields(unknownFieldsMax);
 
-  constructor(at: readonly (string | number)[]) {
+  constructor(at: readonly (string | number)[], budget: SizeBudget | undefined) {
     this.#path = [...at];
+    this.#budget = budget;
   }
 
   struct(type: StructType, value: Json): JsonObject {
@@ -115,7 +129,7 @@ class Decoder {
       this.#goPath.pop();
     }
     this.#owner = outer;
-    return addZeroFields(type, object);
+    return addZeroFields(type, object, this.#budget);
   }
 
   #value(type: GoType, value: Json): Json {
@@ -145,7 +159,11 @@ class Decoder {
 
   /** In a list or map, null keeps its place and is the zero value. */
   #item(type: GoType, step: string | number, item: Json): Json {
-    if (item === null) return zeroValue(type);
+    if (item === null) {
+      const zero = zeroValue(type);
+      this.#budget?.spendOn(zero);
+      return zero;
+    }
     this.#path.push(step);
     const decoded = this.#value(type, item);
     this.#path.pop();
@@ -158,16 +176,14 @@ class Decoder {
       return value;
     }
     if (!isJsonObject(value) && !(isJsonArray(value) && value.length > 0)) return null;
-    // Go's decoders of these types are not strict: unknown fields below them are not reported.
-    const reported = this.unknownFields.length;
+    this.#unionDepth++;
     const decoded = this.#value(isJsonArray(value) ? other : schema, value);
-    this.unknownFields.length = reported;
+    this.#unionDepth--;
     return decoded;
   }
 
   #addUnknown(): void {
-    if (this.unknownFields.length >= unknownFieldsMax) return;
-    this.unknownFields.push(`unknown field ${goQuote(fieldPath(this.#path))}`);
+    if (this.#unionDepth === 0) this.unknownFields.add(this.#path);
   }
 
   #mismatch(type: GoType, value: Json): InvalidValue {

@@ -9,6 +9,7 @@ import { goPrint } from '../machinery/go-print';
 import { canonicalJson, isJsonArray, isJsonObject, stringifyJson } from '../machinery/json';
 import { setField } from '../../base/encoding/json-parser';
 import type { GroupVersionKind, Json, JsonObject } from '../machinery/object';
+import { SizeBudget } from '../machinery/size-budget';
 import type { BuiltinTypes } from './builtin-types';
 import { mergeInOrder, type ItemIdentity } from './element-order';
 import type { SchemaLookup, StructuralSchema } from './structural-schema';
@@ -61,6 +62,8 @@ interface ListChange {
 
 class Merger {
   readonly #lookup: SchemaLookup;
+  /** Each merge copies the item, so naming one again and again would take quadratic time. */
+  readonly #repeats = new SizeBudget('the items that the patch names more than once');
 
   constructor(lookup: SchemaLookup) {
     this.#lookup = lookup;
@@ -168,6 +171,7 @@ class Merger {
     }
     const identityOf = byKey(key);
     const merged = groupedBy(original, identityOf);
+    const named = new Set<string>();
     for (const item of maps) {
       if (item[key] === undefined) throw new PatchMistake(missingKey(item, key));
       const identity = identityOf(item);
@@ -177,6 +181,8 @@ class Merger {
       }
       const same = merged.get(identity) ?? [];
       const [first] = same;
+      if (named.has(identity)) this.#repeats.spendOn(first);
+      named.add(identity);
       same[0] =
         first === undefined
           ? this.#cleaned(item, element)
@@ -225,7 +231,8 @@ class Merger {
 }
 
 function byKey(key: string): ItemIdentity {
-  return (item) => canonicalJson(isJsonObject(item) ? { key: item[key] ?? null } : item);
+  return (item) =>
+    isJsonObject(item) ? `=${canonicalJson(item[key] ?? null)}` : canonicalJson(item);
 }
 
 /** Indexes items by identity, so that merging long lists does not block the event loop. */

@@ -1,6 +1,7 @@
 /** Go's zero values, and which of them the normal form of an object omits. */
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
+import type { SizeBudget } from '../machinery/size-budget';
 import type { GoField, GoType, StructType } from './go-types';
 
 /** The zero value of a type, in normal form. It is null where Go's JSON says so. */
@@ -37,10 +38,18 @@ export function unsetValue(field: GoField): Json | undefined {
 }
 
 /** Completes a struct under construction with the fields that are always present. */
-export function addZeroFields(type: StructType, object: Record<string, Json>): JsonObject {
+export function addZeroFields(
+  type: StructType,
+  object: Record<string, Json>,
+  budget?: SizeBudget,
+): JsonObject {
   for (const field of type.alwaysWritten) {
-    const value = object[field.name] ?? unsetValue(field);
-    if (value !== undefined) object[field.name] = value;
+    const given = object[field.name];
+    if (given !== undefined && given !== null) continue;
+    const value = unsetValue(field);
+    if (value === undefined) continue;
+    budget?.spendOn(value, field.name);
+    object[field.name] = value;
   }
   return object;
 }

@@ -89,15 +89,16 @@ export class WebhookClient {
     );
     this.#inFlight.set(controller, { call, startMs: this.#dependencies.clock.monotonicMs() });
     try {
+      const bytes = body === undefined || body instanceof Uint8Array ? body : encodeJson(body);
       const response = await this.#sendWithRetries({
         target,
         path: body === undefined ? target.path : target.path + query,
-        body: body === undefined || body instanceof Uint8Array ? body : encodeJson(body),
+        body: bytes,
         responseBytesMax: call.responseBytesMax,
         signal: controller.signal,
       });
       await call.flow?.turn();
-      return decodeResponse(response);
+      return decodeResponse(response, bytes?.length ?? 0);
     } finally {
       this.#inFlight.delete(controller);
       endCall();

@@ -3,6 +3,7 @@ import { textAt } from '../machinery/fields';
 import { goQuote } from '../machinery/go-quote';
 import { isJsonArray, isJsonObject, parseJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
+import { OBJECT_VALUES_MAX } from '../machinery/size-budget';
 
 /** A failed call. The caller adds which webhook it was. */
 export class WebhookError extends Error {
@@ -50,8 +51,11 @@ const STATUS_MESSAGES: Readonly<Record<number, string>> = {
 const TYPE_META =
   'struct { APIVersion string "json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }';
 
-/** Returns the JSON object in a successful response, whatever its content type says. */
-export function decodeResponse(response: WholeResponse): JsonObject {
+/**
+ * Returns the JSON object in a successful response, whatever its content type says. It may hold a
+ * request of `requestBytes` twice, at two bytes a value, and one more object.
+ */
+export function decodeResponse(response: WholeResponse, requestBytes: number): JsonObject {
   const { status, headers, body } = response;
   if (status < 200 || status > 206) {
     throw new WebhookError(statusMessage(response), { statusCode: status });
@@ -62,7 +66,7 @@ export function decodeResponse(response: WholeResponse): JsonObject {
       `0-length response with status code: ${status} and content type: ${type}`,
     );
   }
-  const parsed = parseJson(body);
+  const parsed = parseJson(body, { valuesMax: requestBytes + OBJECT_VALUES_MAX });
   if (parsed.kind === 'parsed' && isJsonObject(parsed.value)) return parsed.value;
   if (parsed.kind === 'parsed' && parsed.value === null) return {};
   // client-go reads what does not start like JSON as YAML, in which plain text is a string.
@@ -83,7 +87,7 @@ export function goJsonType(value: Json): string {
 }
 
 function statusMessage({ status, headers, body }: WholeResponse): string {
-  const parsed = parseJson(body);
+  const parsed = parseJson(body, { valuesMax: OBJECT_VALUES_MAX });
   if (parsed.kind === 'parsed' && isFailureStatus(parsed.value))
     return textAt(parsed.value, 'message');
   const isText = headers['content-type']?.[0]?.startsWith('text/') ?? true;

@@ -34,6 +34,8 @@ export interface JsonParseOptions {
   readonly keepsNumberText?: boolean;
   /** Merges the objects of a field that occurs twice; otherwise the last one wins. */
   readonly mergesDuplicates?: boolean;
+  /** How many values the text may have. An empty object takes twenty times its text in memory. */
+  readonly valuesMax?: number;
   /** Sees the path of each field, in the order of the text. */
   readonly onField?: (path: readonly (string | number)[], isDuplicate: boolean) => void;
 }
@@ -44,12 +46,14 @@ export class JsonParser {
   readonly #options: JsonParseOptions;
   readonly #path: (string | number)[] = [];
   #at = 0;
+  #valuesLeft: number;
   #duplicatePathsLength = 0;
   readonly duplicateFields: string[] = [];
 
   constructor(text: string, options: JsonParseOptions = {}) {
     this.#text = text;
     this.#options = options;
+    this.#valuesLeft = options.valuesMax ?? text.length + 1;
   }
 
   /** Parses the whole text as one value. */
@@ -61,6 +65,12 @@ export class JsonParser {
   }
 
   #value(): Json {
+    if (--this.#valuesLeft < 0) {
+      throw new JsonSyntaxError(
+        `exceeded the limit of ${String(this.#options.valuesMax)} values`,
+        this.#at,
+      );
+    }
     this.#skipSpace();
     switch (this.#text[this.#at]) {
       case '{':

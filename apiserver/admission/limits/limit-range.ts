@@ -4,9 +4,11 @@
  * LimitRanger plugin.
  */
 import { amountsAt, amountsOfPod, NO_AMOUNTS, type Amounts } from '../../machinery/amounts';
+import { ErrorBudget } from '../../machinery/error-budget';
 import { objectAt, objectsAt, textAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { formatQuantity, type Quantity } from '../../machinery/quantity';
+import { defaultsBudget, type SizeBudget } from '../../machinery/size-budget';
 
 const NOTE = 'kubernetes.io/limit-ranger';
 
@@ -14,14 +16,17 @@ const NOTE = 'kubernetes.io/limit-ranger';
 export function withDefaults(pod: KubernetesObject, range: KubernetesObject): KubernetesObject {
   const ofContainers = objectsAt(range, 'spec', 'limits').filter(isFor('Container'));
   const merged = (name: string): JsonObject =>
-    ofContainers.reduce<JsonObject>((all, each) => ({ ...all, ...objectAt(each, name) }), {});
+    Object.fromEntries(ofContainers.flatMap((each) => Object.entries(objectAt(each, name))));
   const defaults = { requests: merged('defaultRequest'), limits: merged('default') };
   const notes: string[] = [];
+  const budget = defaultsBudget();
   const completed = (kind: string, called: string): JsonObject => {
     const containers = objectsAt(pod, 'spec', kind);
     if (containers.length === 0) return {};
     return {
-      [kind]: containers.map((each) => completedContainer(each, { called, defaults, notes })),
+      [kind]: containers.map((each) =>
+        completedContainer(each, { called, defaults, notes, budget }),
+      ),
     };
   };
   const spec = {
@@ -41,10 +46,12 @@ function completedContainer(
     called,
     defaults,
     notes,
+    budget,
   }: {
     readonly called: string;
     readonly defaults: { readonly requests: JsonObject; readonly limits: JsonObject };
     readonly notes: string[];
+    readonly budget: SizeBudget;
   },
 ): JsonObject {
   const resources = { ...objectAt(container, 'resources') };
@@ -52,6 +59,7 @@ function completedContainer(
     const given = objectAt(resources, which);
     const missing = Object.keys(defaults[which]).filter((name) => given[name] === undefined);
     if (missing.length === 0) continue;
+    for (const name of missing) budget.spendOn(defaults[which][name], name);
     resources[which] = { ...defaults[which], ...given };
     const names = missing.sort().join(', ');
     notes.push(`${names} ${which.slice(0, -1)} for ${called} ${textAt(container, 'name')}`);
@@ -71,6 +79,7 @@ export function podFaults(
   range: KubernetesObject,
   old?: KubernetesObject,
 ): readonly string[] {
+  const budget = new ErrorBudget();
   return objectsAt(range, 'spec', 'limits').flatMap((limit) => {
     if (isFor('Pod')(limit)) {
       const asked = ({ spec }: KubernetesObject): Asked => ({
@@ -80,14 +89,15 @@ export function podFaults(
       return faults(limit, asked(pod), old && asked(old));
     }
     if (!isFor('Container')(limit)) return [];
-    return ['containers', 'initContainers'].flatMap((kind) =>
-      objectsAt(pod, 'spec', kind).flatMap((container) => {
-        const before = objectsAt(old, 'spec', kind).find(
-          (each) => textAt(each, 'name') === textAt(container, 'name'),
+    return ['containers', 'initContainers'].flatMap((kind) => {
+      const olds = Map.groupBy(objectsAt(old, 'spec', kind), (each) => textAt(each, 'name'));
+      return objectsAt(pod, 'spec', kind).flatMap((container) => {
+        const before = olds.get(textAt(container, 'name'))?.[0];
+        return faults(limit, askedBy(container), before && askedBy(before)).map((fault) =>
+          budget.spendOn(fault),
         );
-        return faults(limit, askedBy(container), before && askedBy(before));
-      }),
-    );
+      });
+    });
   });
 }
 

@@ -3,6 +3,7 @@ import type { FeatureGates } from '../../features';
 import { textAt } from '../../machinery/fields';
 import { isJsonArray, isJsonObject, parseJson, stringifyJson } from '../../machinery/json';
 import type { Json, KubernetesObject } from '../../machinery/object';
+import { OBJECT_VALUES_MAX } from '../../machinery/size-budget';
 import { internalError, quoted } from '../../machinery/status';
 import { goJsonType, WebhookError } from '../../webhook';
 import type { Configurations } from '../dynamic/configurations';
@@ -79,7 +80,7 @@ function decodePatch({ patch }: AdmissionResponse, gates: FeatureGates): readonl
       : internalError(problem);
   const wrongType = (value: Json, type: string): Error =>
     undecodable(`json: cannot unmarshal ${goJsonType(value)} into Go value of type ${type}`);
-  const parsed = parseJson(patch);
+  const parsed = parseJson(patch, { valuesMax: OBJECT_VALUES_MAX });
   if (parsed.kind === 'invalid') throw undecodable(parsed.message);
   const operations = parsed.value ?? [];
   if (!isJsonArray(operations)) throw wrongType(operations, 'jsonpatch.Patch');

@@ -3,7 +3,7 @@
  * one namespace, and SelfSubjectAccessReview the caller. All use the real authorizer, so `kubectl
  * auth can-i` and the request itself cannot disagree.
  */
-import { invalidField, type FieldError } from '../../machinery/field-error';
+import { invalidField, withErrorBudget, type FieldError } from '../../machinery/field-error';
 import { isJsonObject } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { invalid } from '../../machinery/status';
@@ -107,7 +107,10 @@ function reject(errors: readonly FieldError[]): void {
 /** `allowedField` is the one field of metadata that may be set. */
 function commonProblems(review: KubernetesObject, allowedField = ''): readonly FieldError[] {
   const spec = objectAt(review, 'spec');
-  const errors = [...targetProblems(spec), ...selectorErrors(objectAt(spec, 'resourceAttributes'))];
+  const errors = [
+    ...targetProblems(spec),
+    ...withErrorBudget(() => selectorErrors(objectAt(spec, 'resourceAttributes'))),
+  ];
   const metadata = withoutFields(review.metadata, 'managedFields', allowedField);
   if (Object.values(metadata).every((value) => value === undefined)) return errors;
   const detail = allowedField === '' ? 'must be empty' : `must be empty except for ${allowedField}`;

@@ -2,6 +2,7 @@
 import type { OpenContext } from '../../http';
 import { textAt } from '../../machinery/fields';
 import { parseJson } from '../../machinery/json';
+import { defaultsBudget } from '../../machinery/size-budget';
 import { parseYaml } from '../../machinery/yaml';
 import { isProtobuf, parseProtobuf } from '../../schema';
 
@@ -14,7 +15,9 @@ export async function peekCreatedName(context: OpenContext, bytesMax: number): P
   const bytes = await request.readBody(bytesMax);
   context.request = { ...request, readBody: () => Promise.resolve(bytes) };
   const parseText = request.headers['content-type']?.includes('yaml') ? parseYaml : parseJson;
-  const parsed = isProtobuf(bytes) ? parseProtobuf(types, NO_KIND, bytes) : parseText(bytes);
+  const parsed = isProtobuf(bytes)
+    ? parseProtobuf(types, NO_KIND, bytes, defaultsBudget())
+    : parseText(bytes);
   if (parsed.kind !== 'parsed') return '';
   const { value } = parsed;
   return textAt(value, 'metadata', 'name') || textAt(value, 'metadata', 'generateName');

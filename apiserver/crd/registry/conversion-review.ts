@@ -1,7 +1,7 @@
 /** ConversionReview: the request, and the checks of a response with Kubernetes' messages. Pure. */
 import type { Work } from '../../../base/async/scheduler';
 import { ConversionError } from '../../conversion';
-import { fieldErrorsText } from '../../machinery/field-error';
+import { fieldErrorsText, withErrorBudget } from '../../machinery/field-error';
 import { textAt, valueAt } from '../../machinery/fields';
 import { isJsonArray, isJsonObject, sameJson, stringifyJson } from '../../machinery/json';
 import { annotationErrors, labelErrors } from '../../machinery/label-validation';
@@ -155,10 +155,11 @@ function stringMapProblem(field: 'labels' | 'annotations', map: Json): string | 
     return `metadata.${field}[${key}] must be a string, but is ${goType(value)} in converted object`;
   }
   // The singular is Kubernetes' own.
-  const errors =
+  const errors = withErrorBudget(() =>
     field === 'labels'
       ? labelErrors(map, 'metadata.labels')
-      : annotationErrors(map, 'metadata.annotation');
+      : annotationErrors(map, 'metadata.annotation'),
+  );
   return errors.length === 0 ? undefined : fieldErrorsText(errors);
 }
 

@@ -1,6 +1,9 @@
 /** Decodes the bodies of custom resources (K30, K50): metadata by type, the rest by the schema. */
-import { conform, metadataTypeErrors, type DecodeResourceField } from '../schema';
+import { defaultsBudget, TooLarge } from '../../machinery/size-budget';
+import type { CustomDecodeOptions } from '../../registry';
+import { conform, metadataTypeErrors, pruned, type DecodeResourceField } from '../schema';
 import { fieldErrorsText, invalidField } from '../../machinery/field-error';
+import { textAt } from '../../machinery/fields';
 import { fieldPath } from '../../../base/encoding/json-parser';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
 import {
@@ -23,8 +26,9 @@ export function decodeCustom(
   types: BuiltinTypes,
   { kind, schema }: { readonly kind: GroupVersionKind; readonly schema: StructuralSchema },
   value: JsonObject,
-  options?: { readonly keepsNulls: boolean },
+  options?: CustomDecodeOptions,
 ): DecodeResult {
+  const budget = defaultsBudget();
   const decodeResourceField: DecodeResourceField = (field, at) => {
     // An apply leaves the checks of an embedded resource to validation.
     if (at.at(-1) !== 'metadata') {
@@ -34,7 +38,7 @@ export function decodeCustom(
         fieldErrorsText([invalidField(fieldPath(at), field, 'must be a string')]),
       );
     }
-    const decoded = decodeDefinition(types, OBJECT_META, { value: field ?? {}, at });
+    const decoded = decodeDefinition(types, OBJECT_META, { value: field ?? {}, at, budget });
     if (decoded.kind === 'decoded') {
       return { value: decoded.object, unknownFields: decoded.unknownFields };
     }
@@ -46,7 +50,7 @@ export function decodeCustom(
   };
   try {
     const metadata = decodeResourceField(value['metadata'] ?? {}, ['metadata']);
-    const { object, unknownFields } = conform(schema, value, decodeResourceField, options);
+    const { object, unknownFields } = conformSent(schema, value, decodeResourceField, options);
     return {
       kind: 'decoded',
       object: {
@@ -60,5 +64,21 @@ export function decodeCustom(
   } catch (error) {
     if (!(error instanceof BadMetadata)) throw error;
     return { kind: 'invalid', message: decodeErrorPrefix(kind) + error.message };
+  }
+}
+
+/** An object that is read without its defaults must still be able to lose its finalizers. */
+function conformSent(
+  schema: StructuralSchema,
+  value: JsonObject,
+  decodeResourceField: DecodeResourceField,
+  options: CustomDecodeOptions | undefined,
+): ReturnType<typeof conform> {
+  try {
+    return conform(schema, value, decodeResourceField, options);
+  } catch (error) {
+    const isDeleted = textAt(value, 'metadata', 'deletionTimestamp') !== '';
+    if (!(error instanceof TooLarge) || !isDeleted || options?.isUpdate !== true) throw error;
+    return { object: pruned(schema, value), unknownFields: [] };
   }
 }

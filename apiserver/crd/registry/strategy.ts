@@ -170,9 +170,9 @@ function finalizerWarnings(
   { metadata }: KubernetesObject,
   old: KubernetesObject | undefined,
 ): readonly string[] {
-  const known = [...plainFinalizers, ...(old?.metadata.finalizers ?? [])];
+  const known = new Set([...plainFinalizers, ...(old?.metadata.finalizers ?? [])]);
   return (metadata.finalizers ?? [])
-    .filter((finalizer) => !finalizer.includes('/') && !known.includes(finalizer))
+    .filter((finalizer) => !finalizer.includes('/') && !known.has(finalizer))
     .map((finalizer) => {
       const path = finalizer.includes('.') ? ' including a path (/)' : '';
       const reason = 'to avoid accidental conflicts with other finalizer writers';

@@ -19,6 +19,7 @@ import {
   type KubernetesObject,
 } from '../../machinery/object';
 import { invalidField } from '../../machinery/field-error';
+import { defaultsBudget } from '../../machinery/size-budget';
 import { badRequest, invalid, unsupportedMediaType } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
 import { withMetadata, type CustomVersion } from '../../registry';
@@ -146,8 +147,10 @@ export function decodeObject(
   { types, kind, custom, fieldValidation, source = 'body', strategicPatch }: DecodeOptions,
 ): KubernetesObject {
   const { value } = parsed;
+  const isUpdate = source === 'patch' || context.request.method === 'PUT';
   const decoded =
-    custom?.decode(value, { keepsNulls: source === 'apply' }) ?? decodeTyped(types, kind, value);
+    custom?.decode(value, { keepsNulls: source === 'apply', isUpdate }) ??
+    decodeTyped(types, kind, value);
   if (decoded.kind === 'invalid')
     throw decodeError({ source, kind, value, strategicPatch }, decoded.message);
   const errors = [...duplicateErrorsOf(parsed), ...decoded.unknownFields];
@@ -203,7 +206,7 @@ function parserFor(context: RequestContext, { types, kind }: ParseOptions): Pars
   // Custom resources have no protobuf encoding (K31).
   if (!isBuiltin) throw unsupportedMediaType(['application/json', 'application/yaml']);
   if (type !== PROTOBUF_TYPE) throw unsupportedMediaType();
-  return (bytes) => parseProtobuf(types, kind, bytes);
+  return (bytes) => parseProtobuf(types, kind, bytes, defaultsBudget());
 }
 
 function parseStruct(bytes: Uint8Array): ObjectParseResult {

@@ -11,6 +11,7 @@ import { assert, InvariantError } from '../../../base/assert';
 import { EMPTY_BYTES, equalBytes } from '../../../base/encoding/bytes';
 import { textAt } from '../../machinery/fields';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../../machinery/object';
+import { TooLarge, type SizeBudget } from '../../machinery/size-budget';
 import type { BuiltinTypes, TypeMeta } from '../builtin-types';
 import type { StructType } from '../go-types';
 import { readMessage } from './read-message';
@@ -39,11 +40,15 @@ export function isProtobuf(bytes: Uint8Array): boolean {
   return equalBytes(bytes.subarray(0, PREFIX.length), PREFIX);
 }
 
-/** Parses an object. One that does not state its kind is of `defaultKind`. */
+/**
+ * Parses an object. One that does not state its kind is of `defaultKind`. A request's body has a
+ * `budget` for the zero values that it leaves out.
+ */
 export function parseProtobuf(
   types: BuiltinTypes,
   defaultKind: GroupVersionKind,
   bytes: Uint8Array,
+  budget?: SizeBudget,
 ): ProtobufParseResult {
   if (!isProtobuf(bytes)) {
     const expected = `expected prefix [${PREFIX.join(' ')}]`;
@@ -58,9 +63,10 @@ export function parseProtobuf(
       const message = `no kind ${JSON.stringify(kind)} is registered for version ${version}`;
       return { kind: 'invalid', message };
     }
-    const value = { kind, apiVersion, ...readMessage(type, raw) };
+    const value = { kind, apiVersion, ...readMessage(type, raw, budget) };
     return { kind: 'parsed', value, duplicateFields: [] };
   } catch (error) {
+    if (error instanceof TooLarge) throw error;
     // protobufjs reports malformed input with plain errors.
     if (error instanceof InvariantError || !(error instanceof Error)) throw error;
     return { kind: 'invalid', message: error.message };

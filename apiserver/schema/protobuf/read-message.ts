@@ -2,6 +2,7 @@
 import { isJsonObject } from '../../machinery/json';
 import { setField } from '../../../base/encoding/json-parser';
 import type { Json, JsonObject } from '../../machinery/object';
+import type { SizeBudget } from '../../machinery/size-budget';
 import type { GoType, SliceType, StringMapType, StructType, UnionType } from '../go-types';
 import { addZeroFields, isOmitted, zeroValue } from '../zero-values';
 import { jsonInteger, readScalar } from './scalars';
@@ -11,12 +12,17 @@ import { FieldReader } from './codec';
 const MESSAGE_DEPTH_MAX = 500;
 
 /** Reads a message. Unknown fields are dropped, as in Kubernetes. Throws on malformed input. */
-export function readMessage(type: StructType, bytes: Uint8Array): JsonObject {
-  return new MessageReader().struct(type, new FieldReader(bytes), {});
+export function readMessage(type: StructType, bytes: Uint8Array, budget?: SizeBudget): JsonObject {
+  return new MessageReader(budget).struct(type, new FieldReader(bytes), {});
 }
 
 class MessageReader {
+  readonly #budget: SizeBudget | undefined;
   #depth = 0;
+
+  constructor(budget: SizeBudget | undefined) {
+    this.#budget = budget;
+  }
 
   struct(type: StructType, message: FieldReader, object: Record<string, Json>): JsonObject {
     if (++this.#depth > MESSAGE_DEPTH_MAX) throw new RangeError('exceeded max depth');
@@ -32,7 +38,7 @@ class MessageReader {
       if (earlier !== undefined || !isOmitted(field, value)) object[field.name] = value;
     }
     this.#depth--;
-    return addZeroFields(type, object);
+    return addZeroFields(type, object, this.#budget);
   }
 
   /** Reads one occurrence of a field. Lists, maps and structs add to what `earlier` ones gave. */

@@ -5,10 +5,11 @@
  *
  * An object that already conforms is returned as it is, not copied.
  */
-import { goQuote } from '../../../machinery/go-quote';
 import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
-import { fieldPath, setField } from '../../../../base/encoding/json-parser';
+import { setField } from '../../../../base/encoding/json-parser';
 import type { Json, JsonObject } from '../../../machinery/object';
+import { defaultsBudget, type SizeBudget } from '../../../machinery/size-budget';
+import { UnknownFields } from '../../../machinery/unknown-fields';
 import type { StructuralSchema } from '../../../schema';
 import { isResourceField } from './embedded-resources';
 
@@ -32,7 +33,8 @@ export interface Conformed {
 
 /**
  * Prunes and defaults an object. Its own kind, apiVersion and metadata are left unchanged, as are
- * those of embedded resources unless `decodeResourceField` is given.
+ * those of embedded resources unless `decodeResourceField` is given. Throws `TooLarge` if the
+ * defaults are.
  */
 export function conform(
   schema: StructuralSchema,
@@ -42,7 +44,7 @@ export function conform(
 ): Conformed {
   const walk = new Walk({ ...options, decodeResourceField });
   const conformed = walk.object(schema, object, { isRoot: true, isKept: isOpen(schema) });
-  return { object: conformed, unknownFields: walk.unknownFields.sort() };
+  return { object: conformed, unknownFields: walk.unknownFields.texts.sort() };
 }
 
 /**
@@ -56,9 +58,9 @@ export function pruned(schema: StructuralSchema, object: JsonObject): JsonObject
 
 /** The unknown fields in a part of an object, each as `unknown field "a.b"`. */
 export function unknownFieldsOf(schema: StructuralSchema, value: Json): readonly string[] {
-  const walk = new Walk({});
+  const walk = new Walk({ isPruningOnly: true });
   walk.value(schema, value, false);
-  return walk.unknownFields;
+  return walk.unknownFields.texts;
 }
 
 interface Place {
@@ -85,10 +87,14 @@ interface WalkOptions {
 class Walk {
   readonly #options: WalkOptions;
   readonly #path: (string | number)[] = [];
-  readonly unknownFields: string[] = [];
+  readonly #budget: SizeBudget;
+  /** How many defaults enclose the current value. The client is not warned about their fields. */
+  #defaultDepth = 0;
+  readonly unknownFields = new UnknownFields();
 
-  constructor(options: WalkOptions) {
+  constructor(options: WalkOptions, budget = defaultsBudget()) {
     this.#options = options;
+    this.#budget = budget;
   }
 
   object(schema: StructuralSchema | undefined, object: JsonObject, place: Place): JsonObject {
@@ -103,24 +109,26 @@ class Walk {
       if (conformed !== undefined) setField(found, name, conformed);
     }
     if (this.#options.isPruningOnly === true) return isSame ? object : found;
-    for (const [name, property] of Object.entries(schema?.properties ?? {})) {
-      if (property.default === undefined || Object.hasOwn(found, name)) continue;
+    for (const field of defaultsOf(schema)) {
+      const { name } = field;
+      if (Object.hasOwn(found, name)) continue;
+      this.#budget.spendOn(field.value, name);
       // k8s decodes each default in metadata on its own, which leaves nothing of an empty map.
-      if (this.#options.isDefaultingOnly === true && sameJson(property.default, {})) continue;
-      const value = this.#default(schema, { name, value: property.default }, place);
+      if (this.#options.isDefaultingOnly === true && sameJson(field.value, {})) continue;
+      const value = this.#default(schema, field, place);
       if (value !== undefined) setField(found, name, value);
       isSame = false;
     }
     return isSame ? object : found;
   }
 
-  /** A default is conformed like a given value, but the client is not warned about its fields. */
+  /** A default is conformed like a given value. */
   #default(schema: StructuralSchema | undefined, field: Field, place: Place): Json | undefined {
-    const reported = this.unknownFields.length;
+    this.#defaultDepth++;
     this.#path.push(field.name);
     const value = this.#field(schema, field, place);
     this.#path.pop();
-    this.unknownFields.length = reported;
+    this.#defaultDepth--;
     return value;
   }
 
@@ -138,7 +146,7 @@ class Walk {
     }
     if (property === undefined && additionalProperties === undefined) {
       if (isKept || this.#options.isDefaultingOnly === true) return value;
-      this.unknownFields.push(`unknown field ${goQuote(fieldPath(this.#path))}`);
+      if (this.#defaultDepth === 0) this.unknownFields.add(this.#path);
       return undefined;
     }
     const values = typeof additionalProperties === 'object' ? additionalProperties : undefined;
@@ -147,6 +155,7 @@ class Walk {
       if (this.#options.keepsNulls === true && own.default === undefined) return null;
       // A property's default is applied later, as for an absent one.
       const fallback = property === undefined ? values?.default : undefined;
+      this.#budget.spendOn(fallback);
       return fallback === undefined ? undefined : this.value(own, fallback, false);
     }
     return this.value(own, value, false);
@@ -162,9 +171,12 @@ class Walk {
     const dropsNull = schema !== undefined && !schema.nullable && schema.default === undefined;
     if (value === null && dropsNull) return undefined;
     const decoded = decodeResourceField?.(value, this.#path) ?? { value, unknownFields: [] };
-    this.unknownFields.push(...decoded.unknownFields);
+    if (this.#defaultDepth === 0) {
+      for (const text of decoded.unknownFields) this.unknownFields.addText(text);
+    }
     if (schema === undefined || decoded.value === undefined) return decoded.value;
-    const defaulted = new Walk({ isDefaultingOnly: true }).value(schema, decoded.value, false);
+    const walk = new Walk({ isDefaultingOnly: true }, this.#budget);
+    const defaulted = walk.value(schema, decoded.value, false);
     if (defaulted === decoded.value || decodeResourceField === undefined) return defaulted;
     return decodeResourceField(defaulted, this.#path).value;
   }
@@ -189,12 +201,26 @@ class Walk {
     const conformed = list.map((item, index) => {
       this.#path.push(index);
       const isReplaced = item === null && items?.default !== undefined && !this.#mayBeNull(items);
+      if (isReplaced) this.#budget.spendOn(items.default);
       const found = this.value(items, isReplaced ? items.default : item, isKept);
       this.#path.pop();
       return found;
     });
     return conformed.every((item, index) => item === list[index]) ? list : conformed;
   }
+}
+
+const knownDefaults = new WeakMap<StructuralSchema, readonly Field[]>();
+
+/** The properties that have a default. An item must not cost a walk of all properties. */
+function defaultsOf(schema: StructuralSchema | undefined): readonly Field[] {
+  if (schema?.properties === undefined) return [];
+  const { properties } = schema;
+  return knownDefaults.getOrInsertComputed(schema, () =>
+    Object.entries(properties).flatMap(([name, { default: value }]) =>
+      value === undefined ? [] : [{ name, value }],
+    ),
+  );
 }
 
 function isOpen(schema: StructuralSchema | undefined): boolean {

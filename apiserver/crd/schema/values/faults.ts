@@ -15,16 +15,23 @@ import {
 import { stringifyJson } from '../../../machinery/json';
 import type { Json } from '../../../machinery/object';
 import type { SpendSteps } from '../../../machinery/pattern-program';
+import { CAUSES_MAX } from '../../../machinery/status';
 
-/** The errors so far. All checks append to it, in the order of the walk. */
+/** Twice as many as a response lists, because some are duplicates. */
+const FINDINGS_MAX = 2 * CAUSES_MAX;
+
+/** An error whose text is made only if it is reported. Ratcheting and alternatives discard many. */
+export type Finding = () => FieldError;
+
+/** The first errors so far. All checks append to it, in the order of the walk. */
 export interface Findings {
-  readonly errors: FieldError[];
+  readonly errors: Finding[];
   /**
    * k8s: if no alternative schema matches, the errors of the one that ran the most checks are
    * reported. So checks are counted exactly as in kube-openapi.
    */
   checks: number;
-  /** The step budget that all patterns of one value share. */
+  /** The step budget that all checks and patterns of one value share. */
   readonly spend: SpendSteps;
   readonly ignoredFormats: readonly string[];
 }
@@ -57,10 +64,15 @@ export function newFindings(spend: SpendSteps, ignoredFormats: readonly string[]
   return { errors: [], checks: 0, spend, ignoredFormats };
 }
 
+/** Adds an error, unless there are more already than will be reported. */
+export function add({ errors }: Findings, finding: Finding): void {
+  if (errors.length < FINDINGS_MAX) errors.push(finding);
+}
+
 /** Adds an error of the form `spec.n in body should be …`. */
 export function addFault(findings: Findings, place: Place, value: Json, sentence: string): void {
   const text = `${place.name} in body ${sentence}`;
-  findings.errors.push(invalidField(fieldOf(place), value, text));
+  add(findings, () => invalidField(fieldOf(place), value, text));
 }
 
 /** Adds a type mismatch; `found` is what the value is instead. */
@@ -69,25 +81,26 @@ export function addTypeFault(
   place: Place,
   { wanted, found }: { readonly wanted: string; readonly found: string },
 ): void {
-  const text = `${place.name} in body must be of type ${wanted}: ${JSON.stringify(found)}`;
-  const error = invalidField(fieldOf(place), found, text);
-  findings.errors.push({ ...error, reason: 'FieldValueTypeInvalid' });
+  add(findings, () => {
+    const text = `${place.name} in body must be of type ${wanted}: ${JSON.stringify(found)}`;
+    return { ...invalidField(fieldOf(place), found, text), reason: 'FieldValueTypeInvalid' };
+  });
 }
 
 /** Adds an error for a forbidden property. */
 export function addForbidden(findings: Findings, place: Place, name: string): void {
   const text = `${place.name}.${name} in body is a forbidden property`;
-  findings.errors.push(invalidField(fieldOf(place), name, text));
+  add(findings, () => invalidField(fieldOf(place), name, text));
 }
 
 /** Adds an error for a missing required field. */
 export function addRequired(findings: Findings, place: Place): void {
-  findings.errors.push(requiredField(fieldOf(place), ''));
+  add(findings, () => requiredField(fieldOf(place), ''));
 }
 
 /** Adds an error for a string that exceeds `maxLength`. */
 export function addTooLong(findings: Findings, place: Place, most: number): void {
-  findings.errors.push(tooLongField(fieldOf(place), most));
+  add(findings, () => tooLongField(fieldOf(place), most));
 }
 
 /** Adds an error for a list with too many items, or an object with too many fields. */
@@ -96,7 +109,7 @@ export function addTooMany(
   place: Place,
   { actual, most }: { readonly actual: number; readonly most: number },
 ): void {
-  findings.errors.push(tooManyField(fieldOf(place), actual, most));
+  add(findings, () => tooManyField(fieldOf(place), actual, most));
 }
 
 /** Adds an error for a value that is not in `enum`. */
@@ -106,13 +119,15 @@ export function addUnsupported(
   value: Json,
   allowed: readonly Json[],
 ): void {
-  const texts = allowed.map((each) => (typeof each === 'string' ? each : stringifyJson(each)));
-  findings.errors.push(unsupportedField(fieldOf(place), value, texts));
+  add(findings, () => {
+    const texts = allowed.map((each) => (typeof each === 'string' ? each : stringifyJson(each)));
+    return unsupportedField(fieldOf(place), value, texts);
+  });
 }
 
 /** Adds an error that Kubernetes reports without a field. */
-export function addWithoutField(findings: Findings, prefix: string, text: string): void {
-  findings.errors.push(invalidField(prefix === '' ? '<nil>' : prefix, '', text));
+export function addWithoutField(findings: Findings, prefix: string, text: () => string): void {
+  add(findings, () => invalidField(prefix === '' ? '<nil>' : prefix, '', text()));
 }
 
 /** Names below an object without a name begin with a dot, which Kubernetes cuts off. */

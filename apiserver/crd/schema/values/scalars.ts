@@ -109,7 +109,7 @@ export function checkNumber(
   const number = value instanceof JsonNumber ? Number(value.text) : value;
   if (!isInt32(number) && usedFormat(schema, findings.ignoredFormats) === 'int32') {
     const text = `Checked value must be of type integer with format int32 in ${place.name}`;
-    addWithoutField(findings, place.prefix, text);
+    addWithoutField(findings, place.prefix, () => text);
   }
   const {
     multipleOf,

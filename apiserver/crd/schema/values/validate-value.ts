@@ -3,13 +3,16 @@
  * ratcheted: errors in unchanged values are ignored, so that a schema can become stricter without
  * making existing objects impossible to update.
  */
-import { appendErrors, type FieldError } from '../../../machinery/field-error';
-import { isJsonArray, isJsonObject, sameJson } from '../../../machinery/json';
+import { assert } from '../../../../base/assert';
+import { ValidationAborted } from '../../../machinery/error-budget';
+import type { FieldError } from '../../../machinery/field-error';
+import { canonicalJson, isJsonArray, isJsonObject } from '../../../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../../../machinery/object';
 import type { SpendSteps } from '../../../machinery/pattern-program';
-import { limitedSteps } from '../../../machinery/re2';
+import { limitedSteps, StepsExceeded } from '../../../machinery/re2';
 import type { StructuralSchema } from '../../../schema';
 import {
+  add,
   addFault,
   addForbidden,
   addRequired,
@@ -31,16 +34,22 @@ export interface ValidationOptions {
   readonly old?: Json | undefined;
   /** Precedes field names when the value is a part of an object. */
   readonly prefix?: string;
-  /** The step budget for patterns; {@link PATTERN_STEPS_MAX} by default. */
+  /** The step budget for checks and patterns; {@link PATTERN_STEPS_MAX} by default. */
   readonly spend?: SpendSteps;
   /** The formats that the server's version does not enforce. */
   readonly ignoredFormats?: readonly string[];
 }
 
-/** Steps that the patterns of one write may take: 0.2 s, or three for each character of it. */
+/**
+ * Steps that the validation of one write may take: three for each character of it. Patterns take
+ * most. Each alternative of a schema visits the value again, so visits count too.
+ */
 export const PATTERN_STEPS_MAX = 10_000_000;
 
-/** The errors of a value, without duplicates. */
+/** How many characters of a string cost a step when it is scanned. */
+const CHARACTERS_PER_STEP = 32;
+
+/** The first errors of a value, without duplicates. */
 export function validateValue(
   schema: StructuralSchema,
   value: Json,
@@ -55,14 +64,21 @@ export function validateValue(
   try {
     validateChild(schema, { value, old }, { prefix, name: '' }, findings);
   } catch (error) {
+    if (error instanceof StepsExceeded) {
+      throw new ValidationAborted(
+        `the validation by the schema exceeds the limit of ${PATTERN_STEPS_MAX} steps`,
+      );
+    }
     if (!(error instanceof UndecidedPattern)) throw error;
-    findings.errors.push(error.fault);
+    findings.errors.push(() => error.fault);
   }
   const seen = new Set<string>();
-  return findings.errors.filter(({ field, message }) => {
-    const text = `${field}: ${message}`;
-    return !seen.has(text) && seen.add(text);
-  });
+  return findings.errors
+    .map((finding) => finding())
+    .filter(({ field, message }) => {
+      const text = `${field}: ${message}`;
+      return !seen.has(text) && seen.add(text);
+    });
 }
 
 /** A value with the one it replaces, where that is known. */
@@ -93,6 +109,7 @@ function validate(
   findings: Findings,
 ): void {
   const { value } = change;
+  findings.spend(1 + (typeof value === 'string' ? scanSteps(value) : 0));
   checkType(schema, value, place, findings);
   if (value !== null) {
     validateCombinations(schema, value, place, findings);
@@ -107,9 +124,22 @@ function validate(
   }
   const { enum: allowed = [] } = schema;
   findings.checks++;
-  if (allowed.length > 0 && !allowed.some((each) => sameJson(each, value))) {
+  if (allowed.length > 0 && !isAmong(allowed, value, findings)) {
     addUnsupported(findings, place, value, allowed);
   }
+}
+
+function scanSteps(text: string): number {
+  return Math.floor(text.length / CHARACTERS_PER_STEP);
+}
+
+/** Indexed on first use, and cached for the lifetime of the schema. */
+const enums = new WeakMap<readonly Json[], ReadonlySet<string>>();
+
+function isAmong(allowed: readonly Json[], value: Json, findings: Findings): boolean {
+  const text = canonicalJson(value);
+  findings.spend(typeof value === 'object' ? text.length : 0);
+  return enums.getOrInsertComputed(allowed, () => new Set(allowed.map(canonicalJson))).has(text);
 }
 
 function validateList(
@@ -146,6 +176,7 @@ function validateObject(
   const { properties = {}, additionalProperties, required = [] } = schema;
   const { minProperties, maxProperties } = schema;
   const names = Object.keys(object).filter((name) => object[name] !== undefined);
+  findings.spend(names.length + required.length);
   if (minProperties !== undefined && names.length < minProperties) {
     const text = `should have at least ${String(minProperties)} properties`;
     addFault(findings, place, names.length, text);
@@ -186,36 +217,35 @@ function validateCombinations(
   findings: Findings,
 ): void {
   const { anyOf = [], oneOf = [], allOf = [], not } = schema;
-  const name = JSON.stringify(place.name);
   const outcomeOf = (each: StructuralSchema): Findings => {
     const found = newFindings(findings.spend, findings.ignoredFormats);
     validate(each, { value, old: undefined }, place, found);
     return found;
   };
   const complain = (text: string): void => {
-    addWithoutField(findings, place.prefix, `${name} must ${text}`);
+    addWithoutField(findings, place.prefix, () => `${JSON.stringify(place.name)} must ${text}`);
   };
   if (anyOf.length > 0) {
-    const outcomes = anyOf.map(outcomeOf);
-    const valid = outcomes.find(isValid);
-    if (valid === undefined) complain('validate at least one schema (anyOf)');
-    merge(findings, valid ?? nearest(outcomes));
+    const { valid, best } = alternatives(anyOf, outcomeOf);
+    if (valid === 0) complain('validate at least one schema (anyOf)');
+    merge(findings, best);
   }
   if (oneOf.length > 0) {
-    const outcomes = oneOf.map(outcomeOf);
-    const valid = outcomes.filter(isValid);
-    if (valid.length !== 1) {
-      const count = `Found ${String(valid.length)} valid alternatives`;
-      const found = valid.length === 0 ? 'Found none valid' : count;
+    const { valid, best } = alternatives(oneOf, outcomeOf);
+    if (valid !== 1) {
+      const found = valid === 0 ? 'Found none valid' : `Found ${String(valid)} valid alternatives`;
       complain(`validate one and only one schema (oneOf). ${found}`);
     }
-    if (valid.length < 2) merge(findings, valid[0] ?? nearest(outcomes));
+    if (valid < 2) merge(findings, best);
   }
   if (allOf.length > 0) {
-    const outcomes = allOf.map(outcomeOf);
-    for (const outcome of outcomes) merge(findings, outcome);
-    const valid = outcomes.filter(isValid).length;
-    if (valid < outcomes.length) {
+    let valid = 0;
+    for (const each of allOf) {
+      const outcome = outcomeOf(each);
+      merge(findings, outcome);
+      if (isValid(outcome)) valid++;
+    }
+    if (valid < allOf.length) {
       complain(`validate all the schemas (allOf)${valid === 0 ? '. None validated' : ''}`);
     }
   }
@@ -227,12 +257,23 @@ function isValid({ errors }: Findings): boolean {
   return errors.length === 0;
 }
 
-/** The outcome that ran the most checks; the first one if several tie. */
-function nearest(outcomes: readonly Findings[]): Findings {
-  return outcomes.reduce((best, each) => (each.checks > best.checks ? each : best));
+/** Counts the valid outcomes. The best is the first of them, or else the first with most checks. */
+function alternatives(
+  schemas: readonly StructuralSchema[],
+  outcomeOf: (schema: StructuralSchema) => Findings,
+): { readonly valid: number; readonly best: Findings } {
+  let valid = 0;
+  let best: Findings | undefined;
+  for (const schema of schemas) {
+    const outcome = outcomeOf(schema);
+    if (valid === 0 && (isValid(outcome) || outcome.checks > (best?.checks ?? -1))) best = outcome;
+    if (isValid(outcome)) valid++;
+  }
+  assert(best !== undefined, 'there is an alternative');
+  return { valid, best };
 }
 
 function merge(findings: Findings, { errors, checks }: Findings): void {
-  appendErrors(findings.errors, errors);
+  for (const error of errors) add(findings, error);
   findings.checks += checks;
 }

@@ -1,5 +1,6 @@
 /** When a Job counts as failed or as succeeded (k8s: batch/validation). */
 import {
+  fieldError,
   duplicateField,
   invalidField,
   requiredField,
@@ -33,7 +34,7 @@ const RULES_MAX = 20;
 
 /** An Invalid cause that does not show the value. */
 export function invalidWithoutValue(field: string, detail: string): FieldError {
-  return { reason: 'FieldValueInvalid', field, message: `Invalid value: ${detail}` };
+  return fieldError('FieldValueInvalid', field, `Invalid value: ${detail}`);
 }
 
 function choice(...values: readonly string[]): Check {
