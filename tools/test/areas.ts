@@ -79,6 +79,7 @@ export const ROWS: readonly Row[] = [
   ['runtime/library/api/', 'apiserver'],
   ['runtime/api-entry', 'apiserver', 'docs'],
   ['cluster-test/differential/apiserver/', 'apiserver'],
+  ['cluster-test/hostile-sizes/', 'apiserver'],
   ['cluster-test/long-turns/', 'apiserver'],
   ['cluster-test/end-to-end/kubectl/', 'apiserver'],
 

@@ -21,6 +21,7 @@ export interface UpOptions {
   /** Must include the administrator of `USERS`. */
   readonly users: readonly TokenUser[];
   readonly flags: readonly string[];
+  readonly env?: NodeJS.ProcessEnv;
 }
 
 interface Kubeconfig {
@@ -34,22 +35,26 @@ const CONTROLLERS = ['api-services', 'definition-names', 'definition-removal'];
 /** Starts the program, which ends with the workspace. Resolves with its address when it serves. */
 export async function runKeelsonUp(
   workspace: Workspace,
-  { kind, features, users, flags }: UpOptions,
+  { kind, features, users, flags, env = {} }: UpOptions,
 ): Promise<Target & { readonly url: string }> {
   writeFileSync(join(workspace.directory, 'tokens.csv'), tokenFileText(users));
-  const program = workspace.run(process.execPath, [
-    join(packageRoot(), 'dist/bin/keelson.js'),
-    'up',
-    ...(kind === 'memory' ? ['--memory'] : []),
-    '--port=0',
-    '--data-dir=data',
-    '--token-file=tokens.csv',
-    `--controllers=${CONTROLLERS.join()}`,
-    // As on the kube-apiserver of the comparison, so that no controller writes FlowSchemas.
-    '--enable-priority-and-fairness=false',
-    ...featureFlags(features),
-    ...flags,
-  ]);
+  const program = workspace.run(
+    process.execPath,
+    [
+      join(packageRoot(), 'dist/bin/keelson.js'),
+      'up',
+      ...(kind === 'memory' ? ['--memory'] : []),
+      '--port=0',
+      '--data-dir=data',
+      '--token-file=tokens.csv',
+      `--controllers=${CONTROLLERS.join()}`,
+      // As on the kube-apiserver of the comparison, so that no controller writes FlowSchemas.
+      '--enable-priority-and-fairness=false',
+      ...featureFlags(features),
+      ...flags,
+    ],
+    { env },
+  );
   const target = (): Target & { readonly url: string } => {
     const text = readFileSync(join(workspace.directory, 'data/kubeconfig'), 'utf8');
     const [{ cluster }] = (parse(text) as Kubeconfig).clusters;
