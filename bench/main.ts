@@ -31,6 +31,8 @@ import { benchTestKit } from './test-kit/test-kit';
 import { benchRetention, RETENTION_PARTS } from './updates/retention';
 import { benchUpdates, UPDATES_PARTS } from './updates/updates';
 import { USAGE } from './usage';
+import { benchGrowth } from './meter/growth/growth';
+import { GROWTH_PARTS } from './meter/growth/parts';
 import { WORK_PARTS } from './meter/subjects';
 import { benchWork } from './meter/work';
 import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
@@ -90,6 +92,7 @@ const DEFAULT_SECONDS: Readonly<Record<string, string>> = {
   quiet: '300',
   'catch-up': '60',
   chores: '60',
+  work: '120',
 };
 const DEFAULT_GIB: Readonly<Record<string, string>> = {
   backup: '0.3',
@@ -129,6 +132,7 @@ const FLAGS = {
   beside: { type: 'string', multiple: true },
   'in-flight': { type: 'string', default: '1' },
   functions: { type: 'boolean', default: false },
+  growth: { type: 'boolean', default: false },
   help: { type: 'boolean', short: 'h', default: false },
 } as const;
 
@@ -183,9 +187,7 @@ async function run(name: string, values: Values): Promise<number> {
     const parts = partsOf(RETENTION_PARTS, only);
     return parts === undefined ? 2 : benchRetention(parts, runtimes);
   } else if (name === 'work') {
-    const parts = partsOf(WORK_PARTS, only);
-    const options = { beside, listsFunctions: values.functions, inFlight: number('in-flight') };
-    return parts === undefined ? 2 : benchWork(parts, options);
+    return runWork(values, beside);
   } else if (name === 'maintenance') {
     const size = { gib: number('gib'), members: number('members'), minutes: number('minutes') };
     return benchMaintenance({ ...size, putsPerSecond: number('puts') }, runtimes);
@@ -211,6 +213,20 @@ async function run(name: string, values: Values): Promise<number> {
     await benchInspection(seconds);
   }
   return 0;
+}
+
+async function runWork(
+  { only, growth, rows, seconds, functions, 'in-flight': inFlight }: Values,
+  beside: ClusterRun['beside'],
+): Promise<number> {
+  if (growth) {
+    const parts = partsOf(GROWTH_PARTS, only);
+    const options = { beside, rows: RegExp(rows), deadlineMs: 1000 * Number(seconds) };
+    return parts === undefined ? 2 : benchGrowth(parts, options);
+  }
+  const parts = partsOf(WORK_PARTS, only);
+  const options = { beside, listsFunctions: functions, inFlight: Number(inFlight) };
+  return parts === undefined ? 2 : benchWork(parts, options);
 }
 
 async function runBySize(

@@ -14,6 +14,7 @@ import { SIZES_PARTS } from './sizes/sizes';
 import { STORE_PARTS } from './store/store';
 import { RETENTION_PARTS } from './updates/retention';
 import { UPDATES_PARTS } from './updates/updates';
+import { GROWTH_PARTS } from './meter/growth/parts';
 import { WORK_PARTS } from './meter/subjects';
 import { WORKLOAD_PARTS } from './workloads/workloads';
 
@@ -29,6 +30,8 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
        npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                                  [--node PATH]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
+       npm run bench -- work --growth [--only PART,...] [--rows REGEXP] [--beside BUILD]...
+                             [--seconds N]
        npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
                                     [--node PATH]...
        npm run bench -- backup [--gib N] [--beside BUILD]... [--node PATH]...
@@ -73,6 +76,8 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
   work    calls, promises, trips through the event loop, bytes, full collections and, with Linux's
           perf, system calls, syncs and instructions of one request in each process;
           parts: ${Object.keys(WORK_PARTS).join(', ')}
+  work --growth  the CPU time and memory of each feature at a usual size and at ten times that,
+          beside the factor that its job needs; parts: ${Object.keys(GROWTH_PARTS).join(', ')}
   maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
           with a defragmentation; needs 2.5 times the data of all members on disk
   backup  a member's backup, and a restore of etcd's backup, beside etcd and etcdctl (from PATH);
@@ -111,7 +116,8 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
           their tables into it; delete an output in .cache/performance/ to measure it again
 
   --only PART   these parts (default: all)
-  --rows REGEXP  only the rows of mixed that match, such as "quiet: get$" or "busy: pages"
+  --rows REGEXP  only the rows of mixed that match, such as "quiet: get$" or "busy: pages",
+                or of work --growth, such as "^CRDs: change"
   --json        print JSON (store only)
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
   --beside BUILD  also measure the last release (${LAST_RELEASE}), a later git revision, or the
@@ -121,7 +127,8 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
   --functions   list the calls of each function, and count nothing else
   --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes,
                 0.4 for mixed, 300 for quiet); for catch-up, how long the outage lasts (default 60);
-                for chores, how long the time after a start is watched (default 60)
+                for chores, how long the time after a start is watched (default 60);
+                for work --growth, the deadline of a row at one size (default 120)
   --settle N    how many seconds a chore's background work is awaited at most (default 60)
   --nodes N     how many Nodes send the load (default 5000)
   --pods N      how many Pods they share (default 15000)

@@ -4,6 +4,7 @@
  */
 import {
   connect,
+  constants,
   type ClientHttp2Session,
   type ClientHttp2Stream,
   type IncomingHttpHeaders,
@@ -19,8 +20,9 @@ import {
   type Given,
   type Method,
   type MethodKind,
+  type Of,
+  type WatchCreateRequest,
 } from '../../store/etcd/proto';
-import type { Revision } from '../../store/kv';
 import { WatchCounts } from './generated/etcd-counts';
 import { GrpcFrames, grpcFrame } from './grpc-frames';
 import type { Pair } from '../harness/peer';
@@ -146,13 +148,16 @@ export class EtcdClient {
     await this.#call(Cluster.memberRemove, { memberId });
   }
 
-  /** Opens watches of a prefix on one stream; resolves when all are there. */
+  /**
+   * Opens watches of a prefix on one stream, or with `rangeEnd` of another range. Resolves, when
+   * all are there, with a function that ends them.
+   */
   async watch(
     prefix: Uint8Array,
     count: number,
     onEvents: (encoded: readonly Uint8Array[]) => void,
-    options: { readonly startRevision?: Revision; readonly prevKv?: boolean } = {},
-  ): Promise<void> {
+    options: Given<Of<typeof WatchCreateRequest>> = {},
+  ): Promise<() => void> {
     const stream = this.#open(Watch.watch.path);
     stream.on('error', () => undefined);
     const frames = new GrpcFrames();
@@ -168,10 +173,11 @@ export class EtcdClient {
     });
     const end = prefixRangeEnd(prefix) ?? Uint8Array.of(0);
     const request = Watch.watch.request.encode({
-      createRequest: { ...options, key: prefix, rangeEnd: end },
+      createRequest: { key: prefix, rangeEnd: end, ...options },
     });
     for (let i = 0; i < count; i++) stream.write(grpcFrame(request));
     await created;
+    return () => stream.close(constants.NGHTTP2_CANCEL);
   }
 
   close(): void {

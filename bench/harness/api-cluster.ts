@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, type ClientHttp2Session, type IncomingHttpStatusHeader } from 'node:http2';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
+import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { tokenFileText, type TokenUser } from '../../cluster-test/launch/kube-apiserver';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import {
@@ -52,10 +53,12 @@ export async function startApiCluster(
     ...launch,
   });
   const url = /https:\/\/[^ ]+:\d+/.exec(cluster.output)?.[0] ?? '';
-  const authority = readFileSync(join(directory, 'pki', 'api-ca.crt'), 'utf8');
+  const { processes, kubeconfig } = cluster.upFile();
+  // A server in memory has no other file of its CA.
+  const encoded = /certificate-authority-data: (\S+)/.exec(readFileSync(kubeconfig, 'utf8'));
+  const authority = atob(encoded?.[1] ?? '');
   const target = (token: string): ApiTarget => ({ url, authority, token });
   await grantAdmin(target('root'), users);
-  const { processes } = cluster.upFile();
   return {
     directory,
     processes: cluster,
@@ -95,6 +98,12 @@ export async function grantAdmin(root: ApiTarget, users: readonly BenchUser[]): 
   if (status !== 201) throw new Error(`Creating a ClusterRoleBinding returned status ${status}`);
 }
 
+/** A whole response. */
+export interface ApiResponse {
+  readonly status: number;
+  readonly text: string;
+}
+
 /** One connection of one user. */
 export class ApiClient {
   readonly #session: ClientHttp2Session;
@@ -123,14 +132,38 @@ export class ApiClient {
 
   /** The body of a successful GET. */
   async get(path: string): Promise<unknown> {
-    const stream = this.#session.request({ ':path': path, authorization: `Bearer ${this.#token}` });
-    const [headers] = (await once(stream, 'response')) as [IncomingHttpStatusHeader];
-    const body = await json(stream);
-    if (headers[':status'] !== 200) throw new Error(`GET ${path}: ${JSON.stringify(body)}`);
-    return body;
+    const response = await this.fetch('GET', path);
+    if (response.status !== 200) throw new Error(`GET ${path}: ${response.text}`);
+    return JSON.parse(response.text);
+  }
+
+  /** Any request, with its response. */
+  async fetch(method: string, path: string, body?: object, headers = {}): Promise<ApiResponse> {
+    const { status, stream } = await this.#open(method, path, body, headers);
+    return { status, text: await text(stream) };
+  }
+
+  /** Resolves when a watch is open. Its events are read and dropped. */
+  async watch(path: string): Promise<void> {
+    const { status, stream } = await this.#open('GET', path);
+    if (status !== 200) throw new Error(`GET ${path}: ${await text(stream)}`);
+    stream.on('error', () => undefined).resume();
   }
 
   close(): void {
     this.#session.close();
+  }
+
+  async #open(
+    method: string,
+    path: string,
+    body?: object,
+    headers = {},
+  ): Promise<{ readonly status: number; readonly stream: Readable }> {
+    const own = { ':method': method, ':path': path, authorization: `Bearer ${this.#token}` };
+    const stream = this.#session.request({ ...own, ...headers }, { endStream: body === undefined });
+    if (body !== undefined) stream.end(JSON.stringify(body));
+    const [response] = (await once(stream, 'response')) as [IncomingHttpStatusHeader];
+    return { status: response[':status'] ?? 0, stream };
   }
 }

@@ -1,0 +1,102 @@
+/** `npm run bench -- work --growth`: how each job's cost grows with ten times the size. */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { builtPath } from '../../../base/node/package-info';
+import { THIS_BUILD, type Build } from '../../harness/builds';
+import {
+  formatRatio,
+  formatValue,
+  printCells,
+  printColumns,
+  printMachine,
+  runtimeOf,
+} from '../../harness/comparison';
+import type { Order } from './entry';
+import { factorsOf } from './factors';
+import { GROWTH_PARTS } from './parts';
+import type { Reading, Report } from './trial';
+
+/** What to run. */
+export interface GrowthOptions {
+  readonly beside: readonly Build[];
+  /** Selects by `things: job`. */
+  readonly rows: RegExp;
+  /** For one job at one size, and for growing a scene. */
+  readonly deadlineMs: number;
+}
+
+/** Each job's readings by rising size, and what a job with too few is called. */
+interface Outcome {
+  readonly readings: ReadonlyMap<string, readonly Reading[]>;
+  readonly ending: 'unfinished' | 'failed';
+}
+
+/**
+ * Code gets faster for thousands of requests. The large size would find it three times as fast as
+ * the usual one did, which hides growth. A trial passes these flags on to its servers.
+ */
+const STEADY_CODE = ['--disable-optimizing-compilers', '--always-sparkplug'];
+const COLUMNS = ['CPU ms, N', '10 N', 'factor', 'MiB, N', '10 N', 'factor', 'verdict'];
+
+/** Prints one table. Returns the exit code, which a gap does not affect. */
+export async function benchGrowth(
+  parts: readonly (keyof typeof GROWTH_PARTS)[],
+  { beside, rows, deadlineMs }: GrowthOptions,
+): Promise<number> {
+  const builds = [...beside, THIS_BUILD];
+  let exitCode = 0;
+  printMachine([runtimeOf(process.execPath)]);
+  printColumns(['interface', 'N', 'job', 'build', 'needs', ...COLUMNS]);
+  for (const part of parts) {
+    for (const [index, { things, size, jobs, isOptimized }] of GROWTH_PARTS[part].entries()) {
+      const selected = Object.entries(jobs).filter(([title]) => rows.test(`${things}: ${title}`));
+      if (selected.length === 0) continue;
+      for (const { name, command } of builds) {
+        const order = { part, index, command, jobs: selected.map(([title]) => title) };
+        const { readings, ending } = await runOrder(
+          order,
+          isOptimized ? [] : STEADY_CODE,
+          deadlineMs,
+        );
+        for (const [title, { needs }] of selected) {
+          const cells = cellsOf(needs, readings.get(title) ?? [], ending);
+          printCells([part, `${formatValue(size)} ${things}`, title, name, needs, ...cells]);
+          if (cells.at(-1) === 'failed') exitCode = 1;
+        }
+      }
+    }
+  }
+  return exitCode;
+}
+
+async function runOrder(order: Order, execArgv: string[], deadlineMs: number): Promise<Outcome> {
+  const child = fork(builtPath('bench/meter/growth/entry.ts'), [JSON.stringify(order)], {
+    execArgv,
+  });
+  // Its servers and directories end with it.
+  const deadline = setTimeout(() => child.kill('SIGKILL'), deadlineMs);
+  const readings = new Map<string, Reading[]>();
+  child.on('message', (report: Report) => {
+    deadline.refresh();
+    if (report.job === undefined) return;
+    readings.set(report.job, [...(readings.get(report.job) ?? []), report]);
+  });
+  await once(child, 'close');
+  clearTimeout(deadline);
+  return { readings, ending: child.killed ? 'unfinished' : 'failed' };
+}
+
+function cellsOf(needs: number, readings: readonly Reading[], ending: string): string[] {
+  const [least, usual, large] = readings;
+  const factors = least && usual && large && factorsOf(needs, least, usual, large);
+  const ms = ({ cpuSeconds }: Reading): string =>
+    (1000 * cpuSeconds).toLocaleString('en-US', { maximumSignificantDigits: 3 });
+  const mib = ({ peakBytes }: Reading): string => (peakBytes / 2 ** 20).toFixed(0);
+  return [
+    ...[usual, large].map((each) => (each ? ms(each) : '')),
+    formatRatio(factors?.cpu ?? NaN),
+    ...[usual, large].map((each) => (each ? mib(each) : '')),
+    formatRatio(factors?.memory ?? NaN),
+    factors === undefined ? ending : factors.isGap ? '**gap**' : 'ok',
+  ];
+}
