@@ -1,8 +1,15 @@
 /** A change for so many watchers that its dispatch pauses (K19). */
 import t, { type Test } from 'tap';
-import { AT_ONCE } from '../../base/async/scheduler';
+import { AT_ONCE, finish } from '../../base/async/scheduler';
 import { steppingClock } from '../../base/test-support/still-clock';
-import { at, createPods, eventText, listing, settled } from '../storage/conformance/harness';
+import {
+  at,
+  createPods,
+  eventText,
+  listing,
+  selecting,
+  settled,
+} from '../storage/conformance/harness';
 import { everything, type WatchRequest } from '../storage/index';
 import type { CacheWatcher } from './cache-watcher';
 import type { ChangeEvent } from './change-event';
@@ -83,5 +90,39 @@ t.test('several changes of one revision do not pause, so no watch ends between t
   const change = { path: 'ns/a' } as unknown as ChangeEvent;
   t.same(dispatcher.dispatch([change, change]).next(), { done: true, value: 2 * WATCHERS });
   t.equal(dispatcher.dispatch([change]).next().done, false, 'a single one does');
+  t.end();
+});
+
+t.test('a watcher that needs a label is offered only the changes that have it (K23)', (t) => {
+  const terms = { ofWatch: () => undefined, ofChange: () => [] } as unknown as ExactTerms;
+  const dispatcher = new Dispatcher(terms);
+  let offered: string[] = [];
+  const add = (selector: string, namespace?: string): CacheWatcher => {
+    const watcher = {
+      request: { scope: { namespace, name: undefined }, predicate: selecting(selector) },
+      offer: () => offered.push(`${selector} in ${namespace ?? 'all'}`) > 0,
+    } as unknown as CacheWatcher;
+    dispatcher.add(watcher);
+    return watcher;
+  };
+  const offeredTo = (path: string, before: object, after: object): string[] => {
+    offered = [];
+    const change = { path, previous: { labels: before }, current: { labels: after } };
+    finish(dispatcher.dispatch([change as unknown as ChangeEvent]));
+    return offered.sort();
+  };
+  const first = add('a');
+  add('a', 'ns');
+  add('!z,b>1');
+  add('c<1');
+  add('!a');
+  t.same(offeredTo('ns/x', {}, { other: '' }), ['!a in all']);
+  t.same(offeredTo('ns/x', { a: '' }, { a: '1' }), ['!a in all', 'a in all', 'a in ns']);
+  t.same(offeredTo('other/x', { a: '' }, {}), ['!a in all', 'a in all'], 'also when it goes');
+  t.same(offeredTo('x', {}, { b: '2', c: '0' }), ['!a in all', '!z,b>1 in all', 'c<1 in all']);
+  dispatcher.remove(first);
+  t.same(offeredTo('ns/x', {}, { a: '' }), ['!a in all', 'a in ns']);
+  dispatcher.clear();
+  t.same(offeredTo('ns/x', {}, { a: '' }), []);
   t.end();
 });

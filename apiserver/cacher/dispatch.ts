@@ -1,8 +1,8 @@
 /**
  * Dispatches changes to the watchers that may match them (K19, K20, K23). Each watcher is indexed
- * by its most selective term: a name, an indexed field, a label, a namespace, or everything. A
- * change looks up only the terms of the object's old and new states, so ten thousand watchers of
- * one node's pods each add no cost to changes on other nodes.
+ * by its most selective term: a name, an indexed field, a label's value or key, a namespace, or
+ * everything. A change looks up only the terms of the object's old and new states, so ten thousand
+ * watchers of one node's pods each add no cost to changes on other nodes.
  */
 import type { Work } from '../../base/async/scheduler';
 import { namespaceOfPath, scopePrefix } from '../storage/index';
@@ -20,6 +20,8 @@ interface Place {
 }
 
 const NAMESPACE = 'namespace';
+/** The operators, besides `in`, that only an object with the label can satisfy. */
+const NEEDS_KEY: ReadonlySet<string> = new Set(['exists', 'greaterThan', 'lessThan']);
 const WATCHERS_PER_STEP = 256;
 
 /** All watchers of one resource. */
@@ -28,6 +30,8 @@ export class Dispatcher {
   readonly #everything = new Set<CacheWatcher>();
   readonly #byScope = new ValueIndex<CacheWatcher>();
   readonly #byLabel = new ValueIndex<CacheWatcher>();
+  /** By a label's key, and then by the watcher's namespace, which is empty for all. */
+  readonly #byLabelKey = new ValueIndex<CacheWatcher>();
   readonly #byTerm = new ValueIndex<CacheWatcher>();
   readonly #all = new Set<CacheWatcher>();
   #dispatches = 0;
@@ -65,8 +69,8 @@ export class Dispatcher {
   clear(): readonly CacheWatcher[] {
     const all = this.watchers();
     this.#current = undefined;
-    for (const each of [this.#all, this.#everything, this.#byScope, this.#byLabel, this.#byTerm])
-      each.clear();
+    for (const each of [this.#all, this.#everything]) each.clear();
+    for (const each of [this.#byScope, this.#byLabel, this.#byLabelKey, this.#byTerm]) each.clear();
     return all;
   }
 
@@ -113,13 +117,16 @@ export class Dispatcher {
     if (this.#byScope.hasKey(NAMESPACE)) {
       yield* this.#byScope.members(NAMESPACE, [namespaceOfPath(change.path)]);
     }
-    if (change.previous !== undefined) yield* this.#byLabels(change.previous);
-    if (change.current !== undefined) yield* this.#byLabels(change.current);
+    if (change.previous !== undefined) yield* this.#byLabels(change.previous, change.path);
+    if (change.current !== undefined) yield* this.#byLabels(change.current, change.path);
   }
 
-  *#byLabels(entry: CacheEntry): IterableIterator<CacheWatcher> {
+  *#byLabels(entry: CacheEntry, path: string): IterableIterator<CacheWatcher> {
     for (const [key, value] of Object.entries(entry.labels)) {
       if (this.#byLabel.hasKey(key)) yield* this.#byLabel.members(key, [value]);
+      if (this.#byLabelKey.hasKey(key)) {
+        yield* this.#byLabelKey.members(key, ['', namespaceOfPath(path)]);
+      }
     }
   }
 
@@ -130,8 +137,11 @@ export class Dispatcher {
     for (const { key, operator, values } of predicate.labels) {
       if (operator === 'in') return { index: this.#byLabel, key, values };
     }
-    const prefix = scopePrefix(scope);
-    if (prefix === '') return undefined;
-    return { index: this.#byScope, key: NAMESPACE, values: [prefix.slice(0, -1)] };
+    const namespace = scopePrefix(scope).slice(0, -1);
+    const keyed = predicate.labels.find(({ operator }) => NEEDS_KEY.has(operator));
+    if (keyed !== undefined)
+      return { index: this.#byLabelKey, key: keyed.key, values: [namespace] };
+    if (namespace === '') return undefined;
+    return { index: this.#byScope, key: NAMESPACE, values: [namespace] };
   }
 }
