@@ -3,7 +3,9 @@ import {
   conditionOf,
   isPodTerminal,
   keyOf,
+  labelsIndex,
   PODS,
+  selectorsIndex,
   SERVICES,
   watch,
   type ControllerContext,
@@ -53,23 +55,15 @@ export function selectsPods({ spec }: Service): boolean {
 
 /** Call it while creating a controller. */
 export function selectionOf(context: ControllerContext): Selection {
-  const pods = context.lister(PODS);
-  // One pair of a selector is enough to find the candidates for a Pod.
-  const withPair = context
-    .lister(SERVICES)
-    .index('first-selector-pair', (service) => pairsOf(service, service.spec.selector).slice(0, 1));
-  const servicesOf = (pod: Pod): string[] =>
-    pairsOf(pod, pod.metadata.labels)
-      .flatMap((pair) => withPair(pair))
-      .filter((service) => selects(service, pod))
-      .map(keyOf);
+  const labelled = labelsIndex(context.lister(PODS));
+  const selecting = selectorsIndex(context.lister(SERVICES), ({ spec: { selector = {} } }) =>
+    Object.keys(selector).length === 0 ? undefined : { matchLabels: selector },
+  );
+  const servicesOf = (pod: Pod): string[] => selecting(pod).map(keyOf);
   return {
     watch: watch(PODS, (pod) => (isReachable(pod) ? servicesOf(pod) : [])),
     servicesOf,
-    podsOf: (service) =>
-      pods
-        .inNamespace(service.metadata.namespace)
-        .filter((pod) => isReachable(pod) && selects(service, pod)),
+    podsOf: ({ metadata, spec }) => labelled(metadata.namespace, spec.selector).filter(isReachable),
   };
 }
 
@@ -110,19 +104,6 @@ export function triggerTime(service: Service, pods: readonly Pod[]): string {
 
 function isReachable(pod: Pod): boolean {
   return pod.status.podIP !== undefined && !isPodTerminal(pod);
-}
-
-function selects({ spec }: Service, { metadata }: Pod): boolean {
-  return Object.entries(spec.selector ?? {}).every(
-    ([key, value]) => metadata.labels?.[key] === value,
-  );
-}
-
-function pairsOf(
-  { metadata }: Pod | Service,
-  labels: Readonly<Record<string, string>> = {},
-): string[] {
-  return Object.entries(labels).map(([key, value]) => `${metadata.namespace} ${key}=${value}`);
 }
 
 /** Undefined if the target is a name that no container or sidecar of the Pod has. */

@@ -10,6 +10,7 @@ import {
   POD_DISRUPTION_BUDGETS as BUDGETS,
   PODS,
   selectorMatcher,
+  selectorsIndex,
   watch,
   type Controller,
   type ControllerContext,
@@ -41,11 +42,9 @@ export function disruptionBudgets(context: ControllerContext): Controller {
       if (workloads.get(key)?.includes(metadata.uid ?? '') ?? true) queue.add(key);
     }
   };
-  const budgetsOf = ({ metadata }: Pod): readonly string[] => {
-    const keys = budgets
-      .inNamespace(metadata.namespace)
-      .filter(({ spec }) => selectorMatcher(spec.selector)(metadata.labels))
-      .map(keyOf);
+  const selecting = selectorsIndex(budgets, ({ spec }) => spec.selector);
+  const budgetsOf = (pod: Pod): readonly string[] => {
+    const keys = selecting(pod).map(keyOf);
     if (allPods.size < BATCH_PODS_MIN) return keys;
     for (const key of keys) queue.addAfter(key, BATCH_MS);
     return [];

@@ -9,6 +9,7 @@ export type * from './generated/objects';
 export type { CacheOf, Observer, WhenPopulated } from './informer';
 export * from './keys';
 export * from './kinds';
+export { labelsIndex, selectorsIndex } from './label-indexes';
 export type { Lister } from './lister';
 export * from './objects';
 export { isNamespaceTerminating } from './namespace-terminating';

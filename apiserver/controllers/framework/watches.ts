@@ -2,8 +2,9 @@
 import { sameJson } from '../../machinery/json';
 import { keyIn, keyOf } from './keys';
 import type { Kind, StoredObject } from './kinds';
+import { selectorsIndex } from './label-indexes';
 import type { Lister } from './lister';
-import { controllerOf, selectorMatcher, selectorOf } from './objects';
+import { controllerOf, selectorOf } from './objects';
 
 /** The keys that a change of an object affects. */
 export interface Watch {
@@ -31,6 +32,7 @@ export function watch<T extends StoredObject>(
 
 /** Queues an object's controller, and the owners that could adopt an orphan. */
 export function watchOwned(kind: Kind, owners: Lister<StoredObject>): Watch {
+  const selecting = selectorsIndex(owners, selectorOf);
   const keysOfController = (object: StoredObject | undefined): readonly string[] => {
     const owner = object && controllerOf(object);
     if (owner?.kind !== owners.kind.kind) return [];
@@ -39,12 +41,9 @@ export function watchOwned(kind: Kind, owners: Lister<StoredObject>): Watch {
   return watchChanges(kind, (previous, current) => {
     const keys = [...keysOfController(previous), ...keysOfController(current)];
     if (current === undefined || controllerOf(current) !== undefined) return keys;
-    const { labels, namespace } = current.metadata;
+    const { labels } = current.metadata;
     const wasOrphan = previous !== undefined && controllerOf(previous) === undefined;
     if (wasOrphan && sameJson(previous.metadata.labels, labels)) return keys;
-    const adopters = owners
-      .inNamespace(namespace)
-      .filter((owner) => selectorMatcher(selectorOf(owner))(labels));
-    return [...keys, ...adopters.map(keyOf)];
+    return [...keys, ...selecting(current).map(keyOf)];
   });
 }
