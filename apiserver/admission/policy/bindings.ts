@@ -2,6 +2,7 @@
 import { objectAt, objectsAt, textAt, withoutFields } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
+import { candidateLookup } from '../dynamic/candidates';
 import type { ExpressionInputs } from '../dynamic/expressions';
 import { matchResources } from '../dynamic/matching';
 import type { AdmissionRequest, RequestView } from '../dynamic/request';
@@ -31,6 +32,11 @@ export function failsClosed(policy: KubernetesObject): boolean {
   return textAt(policy, 'spec', 'failurePolicy') !== 'Ignore';
 }
 
+const candidatePolicies = candidateLookup(
+  (policies) => policies,
+  (policy) => objectsAt(policy, 'spec', 'matchConstraints', 'resourceRules'),
+);
+
 /** Returns what to evaluate, and the misconfigurations that reject the write. */
 export async function bindPolicies(
   request: AdmissionRequest,
@@ -41,7 +47,7 @@ export async function bindPolicies(
   const failures: PolicyFailure[] = [];
   const bindingsByPolicy = indexByPolicy(allBindings);
   const parameters = new Parameters(request);
-  for (const policy of policies) {
+  for (const [, policy] of candidatePolicies(policies, request.attributes)) {
     const spec = objectAt(policy, 'spec');
     const bindings = bindingsByPolicy.get(policy.metadata.name ?? '');
     if (bindings === undefined) continue;

@@ -12,7 +12,7 @@ import type { AdmissionRequest, RequestView } from '../dynamic/request';
 import type { Reinvocation } from '../reinvocation';
 import { invoke } from './invoke';
 import type { AdmissionResponse } from './response-types';
-import { viewFor, webhooksOf, type Webhook } from './webhook';
+import { CANDIDATE_WEBHOOKS, viewFor, type Webhook } from './webhook';
 
 /** Returns the mutated object. */
 export async function callMutatingWebhooks(
@@ -21,8 +21,11 @@ export async function callMutatingWebhooks(
   reinvocation: Reinvocation,
 ): Promise<KubernetesObject | undefined> {
   const log = reinvocation.begin('webhooks', request.object);
-  const webhooks = webhooksOf(configurations.mutatingwebhookconfigurations, 'admit');
-  for (const [index, webhook] of webhooks.entries()) {
+  const webhooks = CANDIDATE_WEBHOOKS.admit(
+    configurations.mutatingwebhookconfigurations,
+    request.attributes,
+  );
+  for (const [index, webhook] of webhooks) {
     const key = `${webhook.configuration}/${webhook.name}`;
     const view = log.shouldInvoke(key) ? await viewFor(webhook, request) : undefined;
     if (view === undefined) continue;

@@ -2,7 +2,7 @@
 import type { Configurations } from '../dynamic/configurations';
 import type { AdmissionRequest } from '../dynamic/request';
 import { invoke, type Invocation } from './invoke';
-import { viewFor, webhooksOf } from './webhook';
+import { CANDIDATE_WEBHOOKS, viewFor } from './webhook';
 
 const FAILED_OPEN = 'failed-open.validating.webhook.admission.k8s.io';
 
@@ -12,7 +12,8 @@ export async function callValidatingWebhooks(
   configurations: Configurations,
 ): Promise<void> {
   const invocations: Invocation[] = [];
-  for (const webhook of webhooksOf(configurations.validatingwebhookconfigurations, 'validate')) {
+  const all = configurations.validatingwebhookconfigurations;
+  for (const [, webhook] of CANDIDATE_WEBHOOKS.validate(all, request.attributes)) {
     const view = await viewFor(webhook, request);
     if (view === undefined) continue;
     const failedOpenKey = `${FAILED_OPEN}/round_0_index_${invocations.length}`;

@@ -2,6 +2,7 @@
 import { objectsAt, textAt } from '../../machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { forbidden } from '../../machinery/status';
+import { candidateLookup, type CandidateLookup } from '../dynamic/candidates';
 import { meetsConditions, type ConditionOwner } from '../dynamic/match-conditions';
 import { matchWebhook } from '../dynamic/matching';
 import type { AdmissionRequest, RequestView } from '../dynamic/request';
@@ -11,8 +12,18 @@ export interface Webhook extends ConditionOwner {
   readonly configuration: string;
 }
 
-/** Returns the webhooks in the order in which they are called. */
-export function webhooksOf(
+/** The webhooks that may match a write, each after its position in the order of calls. */
+export const CANDIDATE_WEBHOOKS: Readonly<Record<'admit' | 'validate', CandidateLookup<Webhook>>> =
+  {
+    admit: candidateLookup((all) => webhooksOf(all, 'admit'), rulesOf),
+    validate: candidateLookup((all) => webhooksOf(all, 'validate'), rulesOf),
+  };
+
+function rulesOf({ spec }: Webhook): readonly JsonObject[] {
+  return objectsAt(spec, 'rules');
+}
+
+function webhooksOf(
   configurations: readonly KubernetesObject[],
   type: Webhook['type'],
 ): readonly Webhook[] {
