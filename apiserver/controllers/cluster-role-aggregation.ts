@@ -2,12 +2,12 @@
  * Fills each ClusterRole that has an `aggregationRule` with the rules of the roles that it selects
  * by label (K72). This is how `admin`, `edit` and `view` are extended.
  */
-import { sameJson } from '../machinery/json';
+import { canonicalJson, sameJson } from '../machinery/json';
 import {
   CLUSTER_ROLES,
   keyOf,
   selectorMatcher,
-  watchChanges,
+  watch,
   type ClusterRole,
   type Controller,
   type ControllerContext,
@@ -18,8 +18,13 @@ export function clusterRoleAggregation({ client, lister }: ControllerContext): C
   const roles = lister(CLUSTER_ROLES);
   const aggregated = roles.index('aggregated', (role) => (role.aggregationRule ? [''] : []));
   return {
-    // Any aggregated role may select the one that changed.
-    watches: [watchChanges(CLUSTER_ROLES, () => aggregated('').map(keyOf))],
+    watches: [
+      watch(CLUSTER_ROLES, (changed) =>
+        aggregated('')
+          .filter((role) => keyOf(role) === keyOf(changed) || selectorOf(role)(changed))
+          .map(keyOf),
+      ),
+    ],
     workers: 1,
     async reconcile(name) {
       const role = roles.get(name);
@@ -34,13 +39,16 @@ export function clusterRoleAggregation({ client, lister }: ControllerContext): C
 
 /** The rules of all selected roles, ordered by role name and deduplicated. */
 function aggregatedRules(role: ClusterRole, roles: readonly ClusterRole[]): readonly PolicyRule[] {
-  const selectors = role.aggregationRule?.clusterRoleSelectors?.map(selectorMatcher) ?? [];
+  const selects = selectorOf(role);
   const selected = roles
-    .filter((each) => each !== role && selectors.some((matches) => matches(each.metadata.labels)))
+    .filter((each) => each !== role && selects(each))
     .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
-  const rules: PolicyRule[] = [];
-  for (const found of selected.flatMap((each) => each.rules ?? [])) {
-    if (!rules.some((known) => sameJson(known, found))) rules.push(found);
-  }
-  return rules;
+  const rules = selected.flatMap((each) => each.rules ?? []);
+  return [...new Map(rules.map((rule) => [canonicalJson(rule), rule])).values()];
+}
+
+/** Whether an aggregated role selects another. */
+function selectorOf({ aggregationRule }: ClusterRole): (other: ClusterRole) => boolean {
+  const selectors = aggregationRule?.clusterRoleSelectors?.map(selectorMatcher) ?? [];
+  return ({ metadata }) => selectors.some((matches) => matches(metadata.labels));
 }
