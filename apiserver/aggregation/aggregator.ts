@@ -72,15 +72,16 @@ export class Aggregator {
   }
 
   #publish(): void {
-    const entries = [...this.#monitor.services.values()];
+    const { services, withBackend } = this.#monitor;
     const hadBackends = this.#hasBackends;
-    this.#hasBackends = entries.some(({ backend }) => backend !== undefined);
+    this.#hasBackends = withBackend.size > 0;
     if (!hadBackends && !this.#hasBackends) return;
     // A stale version would make every kubectl command warn, for as long as the chart is installed.
-    const listed = this.#hasBackends ? entries.filter((entry) => !isSimulated(entry)) : [];
-    this.#options.discovery.replaceRegistrations(listed.map(registered));
+    const listed = (): readonly MonitoredService[] =>
+      this.#hasBackends ? [...services.values()].filter((entry) => !isSimulated(entry)) : [];
+    this.#options.discovery.replaceRegistrations(() => listed().map(registered));
     this.#options.openapi.replaceProxied(
-      entries.flatMap(({ backend, result }) =>
+      [...withBackend.values()].flatMap(({ backend, result }) =>
         backend !== undefined && result?.hasOpenapi === true
           ? [`apis/${backend.group}/${backend.version}`]
           : [],

@@ -61,6 +61,8 @@ const CHECKS_IN_FLIGHT_MAX = 32;
 export class ApiServiceMonitor {
   /** By name. */
   readonly services = new Map<string, MonitoredService>();
+  /** The few services that are not local. Each group version of a CRD has a local one. */
+  readonly withBackend = new Map<string, MonitoredService>();
   readonly #options: MonitorOptions;
   readonly #owner: Owner;
   readonly #queue: WorkQueue;
@@ -111,6 +113,7 @@ export class ApiServiceMonitor {
     const known = this.services.get(name);
     if (object === undefined) {
       this.services.delete(name);
+      this.withBackend.delete(name);
     } else if (known !== undefined && sameJson(known.object['spec'], object['spec'])) {
       known.object = object;
       const isAgreed = availableCondition(object)['status'] === known.result?.availability.status;
@@ -118,7 +121,10 @@ export class ApiServiceMonitor {
       if (known.backend === undefined && !isMarkedLocal(object)) this.#queue.add(name);
     } else {
       const backend = this.#owner.builtin.has(name) ? undefined : backendOf(object);
-      this.services.set(name, { object, backend, result: known?.result, failedProbes: 0 });
+      const entry = { object, backend, result: known?.result, failedProbes: 0 };
+      this.services.set(name, entry);
+      if (backend === undefined) this.withBackend.delete(name);
+      else this.withBackend.set(name, entry);
       if (backend !== undefined || !isMarkedLocal(object)) this.#queue.add(name);
     }
     this.#owner.onChange();
@@ -126,7 +132,7 @@ export class ApiServiceMonitor {
 
   /** Checks the backends of a Service, or without a name those of the whole namespace. */
   #recheck(namespace?: string, serviceName?: string): void {
-    for (const [name, { backend }] of this.services) {
+    for (const [name, { backend }] of this.withBackend) {
       if (backend === undefined || backend.service.namespace !== namespace) continue;
       if (serviceName === undefined || serviceName === backend.service.name) this.#queue.add(name);
     }

@@ -218,7 +218,10 @@ t.test('resources that are added later are garbage collected too (K87)', async (
   await api.post(secrets, { metadata: pod });
   await api.untilGone(`${secrets}/p`);
   t.equal((await api.get(`${secrets}/s`)).status, 200, 'nothing is known of its owner yet');
-  resources.replace(all);
+  resources.replace(
+    'late',
+    all.filter(({ resource }) => resource === 'configmaps'),
+  );
   await api.untilGone(`${CM}/a`);
   await api.untilGone(`${secrets}/s`);
   await controllers.stop();
@@ -296,12 +299,16 @@ t.test('aggregated roles get the rules of the roles they select (K72)', async (t
   await api.post(ROLES, { metadata: { name: 'c' }, rules: [rule('secrets')] });
   const rulesAre = (...expected: string[]): Promise<void> =>
     api.until(async () => {
-      const { rules = [] } = (await api.get(`${ROLES}/sum`)).json as { rules?: unknown };
-      return JSON.stringify(rules) === JSON.stringify(expected.map(rule));
+      const { rules } = (await api.get(`${ROLES}/sum`)).json as { rules?: unknown };
+      return JSON.stringify(rules ?? []) === JSON.stringify(expected.map(rule));
     });
   await rulesAre('nodes', 'pods');
   await api.delete(`${ROLES}/a`);
   await rulesAre('pods');
+  await api.patch(`${ROLES}/b`, 'merge', { metadata: { labels: null } });
+  await rulesAre();
+  await api.patch(`${ROLES}/sum`, 'merge', { aggregationRule: { clusterRoleSelectors: [{}] } });
+  await api.until(async () => (await api.get(`${ROLES}/sum`)).text.includes('secrets'));
 });
 
 t.test('a terminating pod without a kubelet is removed (K48)', async (t) => {

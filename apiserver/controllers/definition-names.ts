@@ -5,6 +5,7 @@
 import { readNames, withConformance, withNamesJudged } from '../crd/schema';
 import { objectAt } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
+import type { JsonObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
 import { conversionCaErrors } from '../registry';
 import { DEFINITIONS, type DefinitionSummary } from './definitions';
@@ -12,7 +13,10 @@ import { keyOf, watchChanges, type Controller, type ControllerContext } from './
 
 export function definitionNames({ client, lister, clock }: ControllerContext): Controller {
   const definitions = lister(DEFINITIONS);
-  const inGroup = definitions.index('group', ({ spec }) => [spec.group]);
+  const holding = definitions.index('accepted name', (each) => namesOf(each, acceptedOf(each)));
+  const waitingIn = definitions.index('waiting', (each) =>
+    isWaiting(each) ? [each.spec.group] : [],
+  );
   return {
     for: DEFINITIONS,
     watches: [
@@ -20,14 +24,15 @@ export function definitionNames({ client, lister, clock }: ControllerContext): C
       watchChanges(DEFINITIONS, (previous, current) =>
         previous === undefined || sameJson(acceptedOf(previous), current && acceptedOf(current))
           ? []
-          : inGroup(previous.spec.group).filter(isWaiting).map(keyOf),
+          : waitingIn(previous.spec.group).map(keyOf),
       ),
     ],
     workers: 1,
     async reconcile(name) {
       const definition = definitions.get(name);
       if (definition === undefined) return;
-      const taken = inGroup(definition.spec.group)
+      const taken = namesOf(definition, objectAt(definition, 'spec', 'names'))
+        .flatMap((each) => holding(each))
         .filter((other) => other !== definition)
         .map((other) => readNames(acceptedOf(other)));
       const now = formatTime(clock.wallMs());
@@ -47,6 +52,12 @@ export function definitionNames({ client, lister, clock }: ControllerContext): C
 
 function acceptedOf({ status }: DefinitionSummary): DefinitionSummary['status'] {
   return objectAt(status, 'acceptedNames');
+}
+
+/** Each of these names, qualified by the CRD's group. */
+function namesOf({ spec }: DefinitionSummary, names: JsonObject): readonly string[] {
+  const { plural, singular, shortNames, kind, listKind } = readNames(names);
+  return [plural, singular, ...shortNames, kind, listKind].map((name) => `${name}.${spec.group}`);
 }
 
 function isWaiting(definition: DefinitionSummary): boolean {

@@ -1,64 +1,108 @@
 /**
  * The stored resources as controllers see them: each once, however many versions serve it. CRDs
- * change while controllers run, so the table's content can be replaced, which notifies listeners.
+ * change while controllers run, so their entries can be replaced, which notifies listeners.
  */
+import { compareVersions } from '../crd/schema';
 import { apiVersionOf, type GroupVersionResource, type ObjectMeta } from '../machinery/object';
 import type { ResourceDefinition } from '../registry';
 
+/** The entries of `all` that a change has removed, and those that it has added. */
+export type ResourceListener = (
+  removed: readonly ResourceDefinition[],
+  added: readonly ResourceDefinition[],
+) => void;
+
+/** Some served versions, and the resources that store their objects. */
+interface Resources {
+  readonly served: readonly ResourceDefinition[];
+  readonly stored: readonly ResourceDefinition[];
+  readonly byKind: ReadonlyMap<string, ResourceDefinition>;
+}
+
+const NONE = resourcesOf([]);
+
 /** All resources whose objects can be listed, watched and deleted. */
 export class ResourceTable {
-  readonly #listeners = new Set<() => void>();
-  #served: readonly ResourceDefinition[] = [];
-  #stored: readonly ResourceDefinition[] = [];
-  #byKind: ReadonlyMap<string, ResourceDefinition> = new Map();
+  readonly #listeners = new Set<ResourceListener>();
+  readonly #builtin: Resources;
+  /** By the name of their CRD. */
+  readonly #custom = new Map<string, Resources>();
+  readonly #customByKind = new Map<string, ResourceDefinition>();
+  /** Listed at the first use after a change, so that a change need not read the others. */
+  #listed: Pick<Resources, 'served' | 'stored'> | undefined;
 
-  constructor(definitions: readonly ResourceDefinition[]) {
-    this.replace(definitions);
+  constructor(builtin: readonly ResourceDefinition[]) {
+    this.#builtin = resourcesOf(builtin);
   }
 
-  /** Replaces the served resources and notifies the listeners. */
-  replace(definitions: readonly ResourceDefinition[]): void {
-    this.#served = definitions;
-    const objects = definitions.filter(
-      ({ strategy, verbs }) => strategy.isStored && verbs.includes('delete'),
-    );
-    const isStoredFormServed = new Set(objects.filter(isServedAsStored).map(segmentOf));
-    const seen = new Set<string>();
-    this.#stored = objects.filter((each) => {
-      // A custom resource may be served in other versions than the one that is stored.
-      if (isStoredFormServed.has(each.keySegment)) return isServedAsStored(each);
-      return !seen.has(each.keySegment) && seen.add(each.keySegment);
-    });
-    const bySegment = new Map(this.#stored.map((each) => [each.keySegment, each]));
-    this.#byKind = new Map(
-      objects.map((each) => [
-        kindKey(each.group, each.kind),
-        bySegment.get(each.keySegment) ?? each,
-      ]),
-    );
-    for (const listener of this.#listeners) listener();
+  /** Replaces the served versions of one CRD, and notifies the listeners. */
+  replace(name: string, versions: readonly ResourceDefinition[]): void {
+    const before = this.#custom.get(name) ?? NONE;
+    const after = resourcesOf(versions.toSorted(inDiscoveryOrder));
+    if (versions.length === 0) this.#custom.delete(name);
+    else this.#custom.set(name, after);
+    for (const [kind, resource] of before.byKind) {
+      // Another CRD may have taken the kind already.
+      if (this.#customByKind.get(kind) === resource) this.#customByKind.delete(kind);
+    }
+    for (const [kind, resource] of after.byKind) this.#customByKind.set(kind, resource);
+    this.#listed = undefined;
+    for (const listener of this.#listeners) listener(before.stored, after.stored);
   }
 
   /** Each stored resource in one version: its storage version, if that is served. */
   all(): readonly ResourceDefinition[] {
-    return this.#stored;
+    return this.#list().stored;
   }
 
   /** Every served version of every resource, including those that store nothing. */
   served(): readonly ResourceDefinition[] {
-    return this.#served;
+    return this.#list().served;
   }
 
   /** The resource whose objects have this kind, in whatever version a reference names it. */
   ofKind(apiVersion: string, kind: string): ResourceDefinition | undefined {
-    return this.#byKind.get(kindKey(groupOf(apiVersion), kind));
+    const key = kindKey(groupOf(apiVersion), kind);
+    return this.#customByKind.get(key) ?? this.#builtin.byKind.get(key);
   }
 
   /** Registers a listener for changes. Returns a function that unregisters it. */
-  onChange(listener: () => void): () => void {
+  onChange(listener: ResourceListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
+
+  #list(): Pick<Resources, 'served' | 'stored'> {
+    const list = (part: 'served' | 'stored'): readonly ResourceDefinition[] => {
+      const custom = [...this.#custom.values()].flatMap((each) => each[part]);
+      return [...this.#builtin[part], ...custom.sort(inDiscoveryOrder)];
+    };
+    return (this.#listed ??= { served: list('served'), stored: list('stored') });
+  }
+}
+
+function resourcesOf(served: readonly ResourceDefinition[]): Resources {
+  const objects = served.filter(
+    ({ strategy, verbs }) => strategy.isStored && verbs.includes('delete'),
+  );
+  const isStoredFormServed = new Set(objects.filter(isServedAsStored).map(segmentOf));
+  const seen = new Set<string>();
+  const stored = objects.filter((each) => {
+    // A custom resource may be served in other versions than the one that is stored.
+    if (isStoredFormServed.has(each.keySegment)) return isServedAsStored(each);
+    return !seen.has(each.keySegment) && seen.add(each.keySegment);
+  });
+  const bySegment = new Map(stored.map((each) => [each.keySegment, each]));
+  const byKind = new Map(
+    objects.map((each) => [kindKey(each.group, each.kind), bySegment.get(each.keySegment) ?? each]),
+  );
+  return { served, stored, byKind };
+}
+
+/** The order of custom resources: by group, the newest version first. */
+function inDiscoveryOrder(a: ResourceDefinition, b: ResourceDefinition): number {
+  if (a.group !== b.group) return a.group < b.group ? -1 : 1;
+  return compareVersions(a.version, b.version) || (a.resource < b.resource ? -1 : 1);
 }
 
 /**

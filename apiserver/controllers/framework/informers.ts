@@ -95,9 +95,11 @@ export class Informers {
 
   /** Starts the informers, and later those of resources that are added to the table. */
   start(signal: AbortSignal): void {
-    const forget = this.#resources.onChange(() => this.#follow(signal));
+    const forget = this.#resources.onChange((removed, added) =>
+      this.#follow(removed, added, signal),
+    );
     signal.addEventListener('abort', forget, { once: true });
-    this.#follow(signal);
+    this.#follow([], this.#resources.all(), signal);
   }
 
   /** Resolves when all informers have stopped, after the signal of `start` has aborted. */
@@ -116,15 +118,17 @@ export class Informers {
     return cached;
   }
 
-  #follow(signal: AbortSignal): void {
-    const served = new Set(this.#resources.all());
-    for (const [resource, { stop }] of this.#running) {
-      if (served.has(resource)) continue;
+  #follow(
+    removed: readonly ResourceDefinition[],
+    added: readonly ResourceDefinition[],
+    signal: AbortSignal,
+  ): void {
+    for (const resource of removed) {
+      const running = this.#running.get(resource);
       this.#running.delete(resource);
-      stop();
+      running?.stop();
     }
-    for (const resource of served) {
-      if (this.#running.has(resource)) continue;
+    for (const resource of added) {
       const name = groupResourceName(resource);
       const cached = this.#cached.get(name);
       const observers = this.#observers.filter((each) => each.concerns(resource));

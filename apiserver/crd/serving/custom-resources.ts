@@ -9,7 +9,7 @@
 import type { Flow } from '../../../base/async/scheduler';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
-import { compareVersions, hasCondition } from '../schema';
+import { hasCondition } from '../schema';
 import type { ServedResource } from '../../http';
 import { apiVersionOf, type GroupVersionResource } from '../../machinery/object';
 import type { ResourceDefinition } from '../../registry';
@@ -24,8 +24,8 @@ export interface CustomResourcesOptions extends CustomResourceParts {
   readonly logger: Logger;
   /** Whether a group version is built in, so that no CRD can add to it. */
   readonly isBuiltin: (groupVersion: string) => boolean;
-  /** Called with all served versions whenever one is added, removed or changed. */
-  readonly changed: (served: readonly ServedCustomResource[]) => void;
+  /** Called with the served versions of a CRD whenever one is added, removed or changed. */
+  readonly changed: (name: string, versions: readonly ResourceDefinition[]) => void;
 }
 
 /** One version of a custom resource, with the resource that it belongs to. */
@@ -54,12 +54,17 @@ export class CustomResources {
   readonly #options: CustomResourcesOptions;
   readonly #byName = new Map<string, Followed>();
   readonly #loaded: PromiseWithResolvers<void> = Promise.withResolvers();
-  #served: ReadonlyMap<string, ServedCustomResource> = new Map();
+  readonly #served = new Map<string, ServedCustomResource>();
   #refreshed: Promise<void> = Promise.resolve();
 
   constructor(options: CustomResourcesOptions) {
     this.#options = options;
     this.whenLoaded = this.#loaded.promise;
+  }
+
+  /** The custom resources among these. */
+  select(targets: readonly GroupVersionResource[]): readonly ServedCustomResource[] {
+    return targets.flatMap((target) => this.#served.get(keyOf(target)) ?? []);
   }
 
   /** The definition that serves its requests; undefined if there is none. */
@@ -109,13 +114,18 @@ export class CustomResources {
       initialEventsEnd: false,
       signal,
     });
-    await this.#refresh().catch(async (error: unknown) => {
+    await this.#refreshAll().catch(async (error: unknown) => {
       // The watch has joined the cache already.
       await events[Symbol.asyncIterator]().return?.();
       throw error;
     });
     this.#loaded.resolve();
-    for await (const event of events) if (event.kind !== 'bookmark') await this.#refresh();
+    for await (const event of events) {
+      if (event.kind === 'bookmark') continue;
+      await this.#refresh(event.object.path);
+      // The pause comes afterwards, so that a single change is served at once.
+      await this.#options.flow.turn();
+    }
   }
 
   async #lookAgain({ group, resource }: GroupVersionResource, signal: AbortSignal): Promise<void> {
@@ -125,66 +135,59 @@ export class CustomResources {
     if (stored === undefined || !hasCondition(stored.object, 'Established')) return;
     const { resourceVersion } = stored;
     await definitions.get(name, { kind: 'notOlderThan', resourceVersion }, signal);
-    await this.#refresh();
+    await this.#refresh(name);
+  }
+
+  #refresh(name: string): Promise<void> {
+    return this.#inSequence(async () => {
+      this.#update(name, await this.#options.definitions.get(name, { kind: 'any' }));
+    });
+  }
+
+  #refreshAll(): Promise<void> {
+    return this.#inSequence(async () => {
+      const { definitions, flow } = this.#options;
+      const { items } = await definitions.list({ ...wholeList({ kind: 'any' }), flow });
+      const names = new Set(items.map(({ path }) => path));
+      for (const name of this.#byName.keys()) if (!names.has(name)) this.#update(name, undefined);
+      for (const stored of items) {
+        if (stored !== items[0]) await flow.turn();
+        this.#update(stored.path, stored);
+      }
+    });
   }
 
   /** Refreshes run in sequence, so that an older state never overwrites a newer one. */
-  #refresh(): Promise<void> {
-    const refreshed = this.#refreshed.then(async () => {
-      const { definitions, flow } = this.#options;
-      const { items } = await definitions.list({ ...wholeList({ kind: 'any' }), flow });
-      await this.#update(items);
-    });
+  #inSequence(refresh: () => Promise<void>): Promise<void> {
+    const refreshed = this.#refreshed.then(refresh);
     this.#refreshed = refreshed.catch(() => undefined);
     return refreshed;
   }
 
-  /**
-   * Pauses only between two CRDs, so a single change is served at once. A change closes what it
-   * replaces, and is therefore published before any pause. New CRDs are published together.
-   */
-  async #update(definitions: readonly StoredObject[]): Promise<void> {
-    const names = new Set(definitions.map(({ path }) => path));
-    const gone = [...this.#byName].filter(([name]) => !names.has(name));
-    for (const [name, { resource }] of gone) {
-      this.#byName.delete(name);
-      void resource?.close();
-    }
-    if (gone.length > 0) this.#publish();
-    const changed = definitions.filter(
-      ({ path, resourceVersion }) => this.#byName.get(path)?.resourceVersion !== resourceVersion,
-    );
-    for (const stored of changed) {
-      if (stored !== changed[0]) await this.#options.flow.turn();
-      const known = this.#byName.get(stored.path);
-      const isSame = known?.uid === stored.object.metadata.uid;
-      if (!isSame) void known?.resource?.close();
-      this.#byName.set(stored.path, this.#followed(stored, isSame ? known?.resource : undefined));
-      if (known !== undefined || stored === changed.at(-1)) this.#publish();
-    }
-  }
-
-  #publish(): void {
-    const served = this.#inOrder();
-    const known = this.#served;
-    this.#served = new Map(served.map((each) => [keyOf(each.version.definition), each]));
+  /** A change closes what it replaces, and is therefore published without a pause. */
+  #update(name: string, stored: StoredObject | undefined): void {
+    const known = this.#byName.get(name);
+    if (known?.resourceVersion === stored?.resourceVersion) return;
+    const before = this.#servedBy(name);
+    const isSame = known?.uid === stored?.object.metadata.uid;
+    if (!isSame) void known?.resource?.close();
+    if (stored === undefined) this.#byName.delete(name);
+    else this.#byName.set(name, this.#followed(stored, isSame ? known?.resource : undefined));
+    const after = this.#servedBy(name);
+    for (const { version } of before) this.#served.delete(keyOf(version.definition));
+    for (const each of after) this.#served.set(keyOf(each.version.definition), each);
     // A CRD that is not yet established does not change what is served.
-    const isKnown = [...this.#served].every(
-      ([key, each]) => known.get(key)?.version === each.version,
-    );
-    if (!isKnown || known.size !== this.#served.size) this.#options.changed(served);
+    if (before.length + after.length === 0) return;
+    const versions = after.map(({ version }) => version.definition);
+    this.#options.changed(name, versions);
   }
 
-  /** As discovery shows them: by group, the newest version first. */
-  #inOrder(): readonly ServedCustomResource[] {
-    return [...this.#byName.values()]
-      .flatMap(({ resource }) => resource ?? [])
-      .flatMap((resource) => resource.served.map((version) => ({ resource, version })))
-      .filter(({ version }) => !this.#options.isBuiltin(apiVersionOf(version.definition)))
-      .sort(({ version: { definition: a } }, { version: { definition: b } }) => {
-        if (a.group !== b.group) return a.group < b.group ? -1 : 1;
-        return compareVersions(a.version, b.version) || (a.resource < b.resource ? -1 : 1);
-      });
+  #servedBy(name: string): readonly ServedCustomResource[] {
+    const resource = this.#byName.get(name)?.resource;
+    if (resource === undefined) return [];
+    return resource.served
+      .filter(({ definition }) => !this.#options.isBuiltin(apiVersionOf(definition)))
+      .map((version) => ({ resource, version }));
   }
 
   #followed({ object, resourceVersion }: StoredObject, known?: CustomResource): Followed {

@@ -25,11 +25,7 @@ export function customDocuments(
   served: readonly ServedCustomResource[],
   shared: SharedSchemas,
 ): readonly CustomOpenapiDocument[] {
-  const byPath = new Map<string, ServedCustomResource[]>();
-  for (const each of served) {
-    const path = openapiPathOf(each.version.definition);
-    byPath.set(path, [...(byPath.get(path) ?? []), each]);
-  }
+  const byPath = Map.groupBy(served, ({ version }) => openapiPathOf(version.definition));
   return [...byPath].map(([path, members]) => documentOf(path, members, shared));
 }
 

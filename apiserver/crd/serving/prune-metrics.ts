@@ -2,25 +2,31 @@
 import type { MetricsRegistry } from '../../../base/metrics';
 import type { GroupResource } from '../../machinery/object';
 
-/** Returns a function to call with all served resources whenever they change. */
+/**
+ * Returns a function to call whenever a CRD changes. Pruning reads every series, so it waits for a
+ * scrape, or without one for as many changes as there were resources.
+ */
 export function metricsPruner(
   metrics: MetricsRegistry,
-): (served: readonly GroupResource[]) => void {
-  let known: readonly string[] = [];
-  return (served) => {
-    const qualified = new Set(served.map(({ group, resource }) => `${resource}.${group}`));
-    // Pruning reads every series, which a new or changed CRD should not wait for.
-    if (known.some((name) => !qualified.has(name))) prune(metrics, served, qualified);
-    known = [...qualified];
+  served: () => readonly GroupResource[],
+): () => void {
+  let changes = 0;
+  let changesMax = served().length;
+  const pruneIfChanged = (): void => {
+    if (changes === 0) return;
+    changes = 0;
+    changesMax = served().length;
+    prune(metrics, served());
+  };
+  metrics.beforeScrape(pruneIfChanged);
+  return () => {
+    if (++changes >= changesMax) pruneIfChanged();
   };
 }
 
 /** Removes the server's series of resources that are not in `served`. */
-function prune(
-  metrics: MetricsRegistry,
-  served: readonly GroupResource[],
-  qualified: ReadonlySet<string>,
-): void {
+function prune(metrics: MetricsRegistry, served: readonly GroupResource[]): void {
+  const qualified = new Set(served.map(({ group, resource }) => `${resource}.${group}`));
   const groups = new Set(served.map(({ group }) => group));
   // Node port claims have storage metrics, but are not an API resource.
   const names = new Set(['nodeports', ...served.map(({ resource }) => resource)]);

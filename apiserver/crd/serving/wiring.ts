@@ -43,11 +43,12 @@ export interface Surroundings {
 
 /** Creates the service, which does nothing until it is run. */
 export function customResourcesOf(parts: Surroundings): CustomResources {
-  const { definitions, storages, types, forStores } = parts;
+  const { definitions, storages, types, forStores, resources } = parts;
   const builtin = new Set(definitions.map(apiVersionOf));
   const shared = { kubernetesVersion: types.kubernetesVersion, schemas: sharedSchemas(parts) };
-  const pruneMetrics = metricsPruner(parts.metrics);
-  return new CustomResources({
+  const served = (): readonly ResourceDefinition[] => resources.served();
+  const pruneMetrics = metricsPruner(parts.metrics, served);
+  const custom: CustomResources = new CustomResources({
     types,
     flow: parts.scheduler.flow(CACHE_LEVEL, 'served CRDs'),
     clock: parts.clock,
@@ -65,14 +66,14 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
         sharedFields(versions).map((field) => presentField(field, formOf)),
       ),
     serve: (definition, shared) => servedResource(definition, shared, forStores),
-    changed: (served) => {
-      const all = [...definitions, ...served.map(({ version }) => version.definition)];
-      parts.discovery.replaceResources(all);
-      parts.openapi.replaceCustom(() => customDocuments(served, shared));
-      parts.resources.replace(all);
-      pruneMetrics(all);
+    changed: (name, versions) => {
+      resources.replace(name, versions);
+      parts.discovery.replaceResources(served);
+      parts.openapi.replaceCustom(() => customDocuments(custom.select(served()), shared));
+      pruneMetrics();
     },
   });
+  return custom;
 }
 
 /** Selects on the defaulted object, since a default may be newer than the stored one (K24). */

@@ -33,29 +33,36 @@ interface Document {
   yaml?: Uint8Array;
 }
 
+interface Groups {
+  readonly resources: ReadonlyMap<string, readonly ResourceDefinition[]>;
+  readonly registrations: ReadonlyMap<string, readonly Registration[]>;
+}
+
 /** The discovery documents of one API server. */
 export class DiscoveryEndpoint {
-  #resources: readonly ResourceDefinition[];
-  #registrations: readonly Registration[] = [];
+  #resources: () => readonly ResourceDefinition[];
+  #registrations: () => readonly Registration[] = () => [];
+  /** Both by group, so that the document of one group does not read the others. */
+  #groups: Groups | undefined;
   /** What the metadata of a group has beside its name. */
   readonly #metadata: JsonObject;
   readonly #documents = new Map<string, Document>();
 
   constructor(resources: readonly ResourceDefinition[], gates = featureGatesOf()) {
-    this.#resources = resources;
+    this.#resources = () => resources;
     this.#metadata = gates.isEnabled('OmitsUnsetTimestamp') ? {} : { creationTimestamp: null };
   }
 
-  /** Replaces the served resources after a CRD was added or removed. */
-  replaceResources(resources: readonly ResourceDefinition[]): void {
+  /** Replaces the served resources after a change of a CRD. They are listed on request. */
+  replaceResources(resources: () => readonly ResourceDefinition[]): void {
     this.#resources = resources;
-    this.#documents.clear();
+    this.#forget();
   }
 
   /** Adds the group versions of aggregated API servers, and orders all groups by priority. */
-  replaceRegistrations(registrations: readonly Registration[]): void {
+  replaceRegistrations(registrations: () => readonly Registration[]): void {
     this.#registrations = registrations;
-    this.#documents.clear();
+    this.#forget();
   }
 
   /** Returns undefined if the path is not a discovery path or nothing is served there (404). */
@@ -66,9 +73,9 @@ export class DiscoveryEndpoint {
     if (root !== 'apis') return undefined;
     if (group === undefined)
       return yield* this.#answerRoot(request, 'apis', () => this.#groupList());
-    const resources = this.#resources;
     return this.#answerLegacy(request.path, () => {
-      if (version === undefined) return groupDocument(resources, group, this.#registrations);
+      const { resources, registrations } = this.#group(group);
+      if (version === undefined) return groupDocument(resources, group, registrations);
       return resourceList(resources, group, version);
     });
   }
@@ -79,7 +86,7 @@ export class DiscoveryEndpoint {
     more: string | undefined,
   ): Work<ApiResponse | undefined> {
     if (more !== undefined) return undefined;
-    const resources = this.#resources;
+    const { resources } = this.#group('');
     if (version !== undefined) {
       return this.#answerLegacy(request.path, () => resourceList(resources, '', version));
     }
@@ -98,8 +105,8 @@ export class DiscoveryEndpoint {
     if (form === undefined) return jsonAnswer(encodeJson(legacy()), 'application/json', vary);
     const { version, mediaType } = form;
     const document = this.#document(`${root} ${version}`, () => {
-      const groups = { registrations: this.#registrations, metadata: this.#metadata };
-      return aggregatedDocument(this.#resources, root, version, groups);
+      const groups = { registrations: this.#registrations(), metadata: this.#metadata };
+      return aggregatedDocument(this.#resources(), root, version, groups);
     });
     const headers = {
       ...vary,
@@ -124,7 +131,23 @@ export class DiscoveryEndpoint {
   }
 
   #groupList(): JsonObject {
-    return groupList(this.#resources, this.#registrations);
+    return groupList(this.#resources(), this.#registrations());
+  }
+
+  #group(name: string): {
+    resources: readonly ResourceDefinition[];
+    registrations: readonly Registration[];
+  } {
+    const { resources, registrations } = (this.#groups ??= {
+      resources: Map.groupBy(this.#resources(), ({ group }) => group),
+      registrations: Map.groupBy(this.#registrations(), ({ group }) => group),
+    });
+    return { resources: resources.get(name) ?? [], registrations: registrations.get(name) ?? [] };
+  }
+
+  #forget(): void {
+    this.#groups = undefined;
+    this.#documents.clear();
   }
 
   #document(key: string, make: () => JsonObject | undefined): Document | undefined {

@@ -221,7 +221,7 @@ t.test('discovery follows the list of resources', (t) => {
     serverAddress: '',
   };
   const before = finish(own.answer(request));
-  own.replaceResources(resources.filter((each) => each.group !== 'apps'));
+  own.replaceResources(() => resources.filter((each) => each.group !== 'apps'));
   const after = finish(own.answer(request));
   t.not(after?.headers['etag'], before?.headers['etag']);
   t.equal(finish(own.answer({ ...request, path: '/apis/apps' })), undefined);
@@ -234,7 +234,7 @@ t.test('discovery in YAML follows a change of the resources', (t) => {
   const request = { path: '/apis', accept, ifNoneMatch: undefined, serverAddress: '' };
   const text = () => new TextDecoder().decode(finish(own.answer(request))?.body as Uint8Array);
   t.match(text(), /^ +name: apps$/m);
-  own.replaceResources(resources.filter((each) => each.group !== 'apps'));
+  own.replaceResources(() => resources.filter((each) => each.group !== 'apps'));
   t.notMatch(text(), /^ +name: apps$/m);
   t.end();
 });
