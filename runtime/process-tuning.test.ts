@@ -119,15 +119,15 @@ t.test("a replica's buffers and young generation follow its memory limit", async
     const { restore } = t.capture(process, 'constrainedMemory', () => mib * MIB);
     const { memory, retention } = bufferSizes();
     restore();
-    const { flushBytes, queuedWriteBytes, etcdClientBytes } = memory;
-    const sizes = [flushBytes, retention.releaseEveryBytes, queuedWriteBytes, etcdClientBytes];
+    const { flushBytes, queuedWriteBytes, clientBytes } = memory;
+    const sizes = [flushBytes, retention.releaseEveryBytes, queuedWriteBytes, clientBytes];
     return [...sizes, memory.indexBytes].map((bytes) => Math.round(bytes / MIB));
   };
   const quarter = Math.round(totalmem() / 4 / MIB);
   for (const mib of [0, 2 ** 44]) t.strictSame(sizesAt(mib), [16, 24, 256, 512, quarter]);
   t.strictSame(sizesAt(2048), [16, 24, 256, 512, Math.min(960, quarter)]);
   t.strictSame(sizesAt(512), [12, 18, 55, 256, 192]);
-  t.strictSame(sizesAt(100), [4, 6, 16, 256, 32]);
+  t.strictSame(sizesAt(100), [4, 6, 16, 128, 32]);
   const limited = `process.constrainedMemory = () => ${256 * MIB}; ${MODULE}.limitHeapGrowth();`;
   const size = await largestSemiSpace(['-e', limited + LOAD]);
   t.ok(size < 12, `${size} MiB`);

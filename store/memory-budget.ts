@@ -13,13 +13,13 @@ export interface MemoryBudget {
   readonly indexBytes: number;
   /** Writes that wait for admission. Each is held twice: as its request, and as its entry. */
   readonly queuedWriteBytes: number;
-  /** Partial requests and unsent responses of the etcd API. */
-  readonly etcdClientBytes: number;
+  /** Partial requests and unsent responses of all clients. */
+  readonly clientBytes: number;
 }
 
 /**
- * The lower bounds leave room for the largest request and the largest response. Only the index has
- * no upper bound, so it also follows the machine's memory, which the member shares with others.
+ * The lower bounds leave room for the largest request. Only the index has no upper bound, so it
+ * also follows the machine's memory, which the member shares with others.
  */
 export function memoryBudget(limitBytes = Infinity, machineBytes = Infinity): MemoryBudget {
   const share = (divisor: number, min: number, max: number): number =>
@@ -28,6 +28,6 @@ export function memoryBudget(limitBytes = Infinity, machineBytes = Infinity): Me
     flushBytes: share(32, 4 * MIB, 16 * MIB),
     indexBytes: share(2, 32 * MIB, Math.floor(machineBytes / 4)),
     queuedWriteBytes: share(7, 16 * MIB, STORE_LIMITS.queuedWriteBytesMax),
-    etcdClientBytes: share(1.5, 256 * MIB, 512 * MIB),
+    clientBytes: share(1.5, 128 * MIB, 512 * MIB),
   };
 }

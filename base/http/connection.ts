@@ -115,6 +115,14 @@ export class Http2Connection {
     this.#session.setLocalWindowSize(WIDE_WINDOW_BYTES);
   }
 
+  /** Calls `run` when the client has acknowledged a PING, unless the connection ends first. */
+  ping(run: () => void): void {
+    if (this.#session.destroyed) return;
+    this.#session.ping((error) => {
+      if (error === null) run();
+    });
+  }
+
   /** Sends GOAWAY, and closes when the open requests have ended. */
   close(): void {
     if (this.#isClosing || this.#session.destroyed) return;

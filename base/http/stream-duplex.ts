@@ -5,7 +5,7 @@ import type { Http2Stream, StreamReader } from './stream';
 /** Bytes queued for the client before backpressure applies. */
 const QUEUED_BYTES_MAX = 64 * 1024;
 
-/** Reads the request body and writes the response body. */
+/** Reads the request body and writes the response body. Emits `sent` when nothing is queued. */
 export class StreamDuplex extends Duplex implements StreamReader {
   readonly #stream: Http2Stream;
   #written: (() => void) | undefined;
@@ -27,6 +27,7 @@ export class StreamDuplex extends Duplex implements StreamReader {
     const written = this.#written;
     this.#written = undefined;
     written?.();
+    if (!this.#stream.isClosed) this.emit('sent');
   }
 
   onClose(): void {

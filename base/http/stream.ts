@@ -54,6 +54,8 @@ const WITHOUT_TRAILERS = { waitForTrailers: false, sendDate: true, endStream: fa
 
 /** The server's side of a stream. */
 export class Http2Stream {
+  /** Told of each change in {@link queuedBytes}, as the connection is. */
+  onQueued: ((bytes: number) => void) | undefined;
   readonly #native: ServerHttp2Stream;
   readonly #options: StreamOptions;
   readonly #queue = new SendQueue();
@@ -268,6 +270,7 @@ export class Http2Stream {
     if (change === 0) return;
     this.#reportedBytes += change;
     this.#options.onQueued(change);
+    this.onQueued?.(change);
   }
 }
 

@@ -149,7 +149,7 @@ export class EtcdFace implements WebHandler {
       mayServe: () => replica.mayServe,
       term: () => replica.term,
       quotaBytes: replica.figures().quotaBytes,
-      heldBytesMax: config.memory?.etcdClientBytes,
+      memory: replica.clientMemory,
       requestBytesMax: config.limits?.requestBytesMax,
       operationsPerTxnMax: config.limits?.operationsPerTxnMax,
       scheme,

@@ -10,9 +10,8 @@ import { authCalls } from './services/auth-calls';
 import { clusterCalls } from './services/cluster-calls';
 import { electionCalls, lockCalls } from './services/concurrency-calls';
 import { Gateway } from './gateway/gateway';
-import { exchangeOfHttp1, GrpcServer } from './grpc';
+import { GrpcServer, Http1Clients } from './grpc';
 import { healthCalls } from './services/health-calls';
-import { HeldMemory } from './held-memory';
 import { kvCalls } from './services/kv-calls';
 import { leaseCalls } from './services/lease-calls';
 import { maintenanceCalls } from './services/maintenance-calls';
@@ -32,11 +31,12 @@ export class EtcdServer {
   readonly peerPages: WebPages;
   readonly #grpc: GrpcServer;
   readonly #gateway: Gateway;
+  readonly #http1: Http1Clients;
 
-  constructor(member: ServedMember, memory = new HeldMemory(member.heldBytesMax)) {
+  constructor(member: ServedMember) {
     const access = new Access(member);
     const implementations = [
-      ...kvCalls(member, access, memory),
+      ...kvCalls(member, access),
       ...watchCalls(member, access),
       ...leaseCalls(member, access),
       ...clusterCalls(member, access),
@@ -46,16 +46,16 @@ export class EtcdServer {
       ...electionCalls(member, access),
       ...healthCalls(),
     ].map((each) => withStateCheck(member, withLeaderCheck(member, each)));
-    const { clock, load } = member;
+    const { clock, load, memory } = member;
     const meterCall = load ? withTraces(load, member.meterCall) : member.meterCall;
     const messageBytesMax = messageBytesMaxOf(member);
     this.peerPages = peerPages(member);
+    this.#http1 = new Http1Clients(memory);
     this.#gateway = new Gateway({
       clock,
       implementations,
       // Base64 encodes three bytes as four.
       bodyBytesMax: 2 * messageBytesMax,
-      memory,
       meterCall,
       pages: webPages(member),
     });
@@ -77,8 +77,8 @@ export class EtcdServer {
   }
 
   /** Serves an HTTP/1.1 request. */
-  onRequest(...exchange: Parameters<typeof exchangeOfHttp1>): void {
-    this.#gateway.serve(exchangeOfHttp1(...exchange));
+  onRequest(...exchange: Parameters<Http1Clients['exchangeOf']>): void {
+    this.#gateway.serve(this.#http1.exchangeOf(...exchange));
   }
 
   /** Lets unary calls finish, ends streams with "server stopped", and closes the connections. */

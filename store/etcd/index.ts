@@ -1,5 +1,4 @@
 /** etcd's v3 API, which a replica serves to any etcd client. */
 export { EtcdServer } from './etcd-server';
-export { HeldMemory } from './held-memory';
 export type { ServedMember } from './served-member';
 export type { MeterCall, MeteredMethod } from './grpc';

@@ -9,9 +9,8 @@ import { MemoryEngine } from '../engine';
 import { storeError } from '../errors';
 import type { KeyValue, OperationResult, TxnResult } from '../kv';
 import { openLocalStore } from '../replica';
-import { EtcdCaller, withEtcd } from '../test-support/etcd-member';
+import { EtcdCaller, loneShare, withEtcd } from '../test-support/etcd-member';
 import type { TxnAttempt } from '../wire';
-import { HeldMemory } from './held-memory';
 import { KV } from './proto';
 import { checkTxnAnswer } from './services/range-reading';
 
@@ -52,7 +51,7 @@ t.test('writes that were applied do not get the status of overload', (t) => {
   const put = { kind: 'put', previous: undefined } as const;
   const nested = { kind: 'txn', result: { results: [put] } as unknown as TxnResult } as const;
   const check = (bytesMax: number, ...results: OperationResult[]) =>
-    checkTxnAnswer({ results }, new HeldMemory(bytesMax));
+    checkTxnAnswer({ results }, loneShare(bytesMax));
   t.doesNotThrow(() => check(6_000_000, put, range));
   t.throws(() => check(1, range), { code: 'resourceExhausted' });
   for (const write of [put, nested]) {

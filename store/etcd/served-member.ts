@@ -4,6 +4,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Credentials, JwtKey } from '../../base/ports/credentials';
 import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
+import type { ClientMemory } from '../client-memory';
 import type { Revision } from '../kv';
 import { STORE_LIMITS } from '../limits';
 import type { Membership } from '../membership';
@@ -53,8 +54,8 @@ export interface ServedMember {
   readonly term: () => number;
   readonly quotaBytes: number;
   readonly logger?: Pick<Logger, 'warn'> | undefined;
-  /** The memory for all clients' partial requests and unsent responses. */
-  readonly heldBytesMax?: number | undefined;
+  /** The budget that etcd's clients share with those of the native protocol. */
+  readonly memory: ClientMemory;
   /** The member's own limits, if it has any. */
   readonly requestBytesMax?: number | undefined;
   readonly operationsPerTxnMax?: number | undefined;

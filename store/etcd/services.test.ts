@@ -102,7 +102,7 @@ t.test(
 t.test(
   'a response too large for the member is rejected, and the write stays applied',
   async (t) => {
-    const { caller } = await withEtcd(t, {}, 1025 * 1024);
+    const { caller } = await withEtcd(t, {}, 4 * 1024 * 1024);
     await caller.ask(KV.put, { key: utf8('a'), value: new Uint8Array(1024 * 1024) });
     const reads = (count: number) =>
       Array.from({ length: count }, () => ({ requestRange: ALL_KEYS }));

@@ -41,6 +41,7 @@ async function openStream(t: Test) {
   const call = {
     metadata: {},
     isCongested: false,
+    admits: (): boolean => !call.isCongested,
     send: (response: Given<WatchResponse>) => void seen.push(shown(response)),
     end: () => void seen.push('end'),
   };

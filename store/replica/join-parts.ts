@@ -5,6 +5,7 @@ import { MemberPeers, peersOf } from '../../raft/service';
 import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import { isMeantToVote } from '../member-id';
+import { ClientMemory } from '../client-memory';
 import { memoryBudget } from '../memory-budget';
 import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer } from '../wire';
@@ -298,7 +299,9 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     read,
     fail,
   });
+  const clientMemory = new ClientMemory({ bytesMax: config.memory?.clientBytes, clock, logger });
   const server = new KvServer({
+    memory: clientMemory,
     load,
     gate: completeness,
     store: assembled.store,
@@ -346,6 +349,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     savePeerRuns: () => writePeerRuns(options, runs.records().filter(isKept)),
     figures,
     server,
+    clientMemory,
     completeness,
     spread,
     hearing,

@@ -17,6 +17,7 @@ import type { MemberJobs } from './maintenance/member-jobs';
 import type { AuthEvidence } from './membership/auth-evidence';
 import type { AuthHearing } from './membership/auth-hearing';
 import type { AuthSpread } from './membership/auth-spread';
+import type { ClientMemory } from '../client-memory';
 import type { ClientUrls } from './membership/client-urls';
 import type { FoundingCheck } from './membership/founding-check';
 import type { RaisingProposer } from './recovery/provisional-revision';
@@ -34,6 +35,7 @@ export interface Parts {
   readonly applier: Applier;
   readonly assembled: AssembledStore;
   readonly server: KvServer;
+  readonly clientMemory: ClientMemory;
   readonly completeness: Completeness;
   readonly spread: AuthSpread;
   readonly hearing: AuthHearing;

@@ -56,6 +56,8 @@ export class Replica {
   readonly health: LeaderHealth;
   /** Where the etcd API reports its requests. */
   readonly load: Parts['load'];
+  /** The budget that the etcd API shares with the native protocol. */
+  readonly clientMemory: Parts['clientMemory'];
   /** The address really bound. */
   readonly address: string;
   readonly #parts: Parts;
@@ -149,6 +151,7 @@ export class Replica {
     this.membership = forwardedMembership(this.kv, parts.link, parts.withdrawals);
     this.health = parts.health;
     this.load = parts.load;
+    this.clientMemory = parts.clientMemory;
     this.address = listener.address;
     const running = Promise.race([parts.node.run(this.#stop.signal), parts.failed]);
     this.#ended = running.catch(async (error: unknown) => {

@@ -10,8 +10,9 @@ import type { Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { SeededRandom, type Random } from '../../base/ports/random';
 import { realCredentials, RealClock, WsNetwork, type WsNetworkOptions } from '../../base/node';
+import { ClientMemory, type MemoryShare } from '../client-memory';
 import { MemoryEngine, type KvEngine } from '../engine';
-import { EtcdServer, HeldMemory, type ServedMember } from '../etcd';
+import { EtcdServer, type ServedMember } from '../etcd';
 import type { Given, Method, MethodKind } from '../etcd/proto';
 import type { MemberList } from '../membership';
 import { openLocalStore } from '../replica';
@@ -25,6 +26,11 @@ export const ALL_KEYS = { key: utf8('\0'), rangeEnd: utf8('\0') };
 /** The id with this number. */
 export function idOf(number: number): string {
   return number.toString(16).padStart(16, '0');
+}
+
+/** A connection's share of a budget that no other connection uses. */
+export function loneShare(bytesMax?: number): MemoryShare {
+  return new ClientMemory({ bytesMax }).open({ address: 'test', close: () => undefined });
 }
 
 /** A running test server. */
@@ -65,12 +71,13 @@ export async function startEtcdMember(
     membership: { ...membership, memberList },
     snapshotFile: someSnapshot,
     pages: () => Promise.resolve(undefined),
+    memory: new ClientMemory({ bytesMax: options.heldBytesMax, clock }),
     clock,
     random,
     credentials: realCredentials(4),
     ...changed,
   };
-  const server = new EtcdServer(member, new HeldMemory(options.heldBytesMax));
+  const server = new EtcdServer(member);
   const network = new WsNetwork({ security: security ?? { kind: 'plaintext' }, web: server });
   const listener = await network.listen('127.0.0.1:0', () => undefined);
   return {

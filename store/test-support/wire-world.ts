@@ -3,6 +3,7 @@ import { nullLogger } from '../../base/ports/logger';
 import type { Link, Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
 import { SimNetwork, Simulator, type SimProcess } from '../../base/test-support/simulator';
+import type { ClientMemory } from '../client-memory';
 import { MemoryEngine } from '../engine';
 import { openLocalStore, type LocalStore } from '../replica';
 import { createKvClient, KvServer, type AbortableKvClient, type ServedStore } from '../wire';
@@ -42,6 +43,7 @@ export class World {
       memberId?: string;
       hasLeader?: () => boolean;
       logMarks?: string[];
+      memory?: ClientMemory;
     } = {},
   ): Promise<{ process: SimProcess; server: KvServer }> {
     const process = this.simulator.process(name);
@@ -53,6 +55,7 @@ export class World {
       logMarks: () => options.logMarks ?? [],
       health: { hasLeader, onChange: () => () => undefined },
       logger: nullLogger,
+      ...(options.memory && { memory: options.memory }),
     });
     await this.network.of(process).listen(`${name}:1`, (link) => server.accept(link));
     return { process, server };

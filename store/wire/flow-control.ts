@@ -11,8 +11,6 @@ export const WIRE_LIMITS = {
   frameBytesSoft: 256 * 1024,
   /** What a link may hold before watches pause and no further requests are read from it. */
   linkBufferedBytesMax: 8 * 1024 * 1024,
-  /** The responses that may wait for room on a link. Beyond it, the connection ends. */
-  heldBytesMax: 256 * 1024 * 1024,
   /** The client rejects a larger request. The store's own limit is below. */
   requestBytesMax: 12 * 1024 * 1024,
   /** A larger response is rejected. A full page of a list and the largest value fit. */

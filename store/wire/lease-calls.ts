@@ -11,9 +11,11 @@ import type { LeaseKeysOptions, RenewalOptions, ServedLeases } from './server/wa
 
 /** For a client of the last release. Leaves room for the next key and the other fields. */
 const PAGE_BYTES_MAX = WIRE_LIMITS.answerBytesMax - 2 * STORE_LIMITS.keyBytesMax;
+/** For a client that accepts parts. */
+const KEYS_BYTES_MAX = 256 * 1024 * 1024;
 
 const TOO_MANY_KEYS =
-  `Response too large: the keys of the lease exceed ${WIRE_LIMITS.heldBytesMax} bytes. ` +
+  `Response too large: the keys of the lease exceed ${KEYS_BYTES_MAX} bytes. ` +
   'Read them with iterate and keysOnly, and select them by their leaseId';
 
 /** A request about the time that leases have left. */
@@ -53,7 +55,7 @@ async function timeToLive(
   acceptsParts: boolean,
 ): Promise<ServerBody> {
   const { leaseId, withKeys, keysFrom, firstOutside, kind } = body;
-  const bytesMax = acceptsParts ? WIRE_LIMITS.heldBytesMax : PAGE_BYTES_MAX;
+  const bytesMax = acceptsParts ? KEYS_BYTES_MAX : PAGE_BYTES_MAX;
   const page = keysFrom && { from: keysFrom, bytesMax };
   const lease = await clocks.leaseTimeToLive(leaseId, { withKeys, page, firstOutside });
   const bytes = lease.keys.reduce((sum, key) => sum + listedBytes(key), 0);

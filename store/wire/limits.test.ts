@@ -8,7 +8,7 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import type { Link } from '../../base/ports/network';
 import { MessageBuffer } from '../../base/protobuf';
 import { ManualClock } from '../../base/test-support/manual-clock';
-import { pairBytes } from '../answer-size';
+import { ClientMemory } from '../client-memory';
 import type { KeyValue, OperationResult, OptimisticResult, Revision, WatchEvent } from '../kv';
 import { double, World } from '../test-support/wire-world';
 import { ClientConnection, type ClientConnectionOwner } from './client/client-connection';
@@ -80,22 +80,6 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       return link.isPaused ? 'nothing more is read' : '';
     },
     above: /^nothing more is read$/,
-  },
-  heldBytesMax: {
-    largest: WIRE_LIMITS.heldBytesMax,
-    use: async (bytes) => {
-      const sized = (size: number) => pairOf(new Uint8Array(size - pairBytes(pairOf(KEY)) + 1));
-      const each = 8 * 1024 * 1024;
-      const pairs = Array<KeyValue>(Math.floor(bytes / each) - 1).fill(sized(each));
-      pairs.push(sized(each + (bytes % each)));
-      const get = () => Promise.resolve({ revision: NONE, keyValue: pairs.pop() });
-      const { link, connection } = await connected({ get });
-      link.bufferedBytes = Infinity;
-      connection.onFrame(frameOf(GET, pairs.length));
-      await turn();
-      return `${link.closeReason}${link.closeReason && `, ${connection.requests} pending`}`;
-    },
-    above: /^unread responses exceeded 268435456 bytes, 0 pending$/,
   },
   requestBytesMax: {
     largest: WIRE_LIMITS.requestBytesMax,
@@ -273,6 +257,7 @@ async function connected(store: Partial<ServedStore>) {
     store: served,
     access: new ConnectionAccess(served, ANY_ORIGIN),
     origin: ANY_ORIGIN,
+    memory: new ClientMemory(),
     hello: () => ({
       kind: 'hello',
       protocolVersion: 1,

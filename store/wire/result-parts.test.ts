@@ -11,7 +11,7 @@ import { withLocalKeys } from '../replica/leases/leader-leases';
 import { double, tap, World } from '../test-support/wire-world';
 import { readClientFrame, writeClientMessage } from './codec/client-codec';
 import { readServerFrame } from './codec/server-codec';
-import { WIRE_LIMITS } from './flow-control';
+import { loneShare } from '../test-support/etcd-member';
 import { joinResult, PART_BYTES, splitResult, type ResultPart } from './result-parts';
 import { SplitResponses } from './server/split-responses';
 import type { ServedStore } from './server/watch-source';
@@ -178,7 +178,7 @@ t.test('a result that no link carries to its end does time out', async (t) => {
 
 t.test('parts leave as the link drains, and a result without room is dropped', (t) => {
   const link = { bufferedBytes: 0 };
-  const queue = new SplitResponses(link);
+  const queue = new SplitResponses(link, loneShare(64 * MIB));
   const ends: string[] = [];
   const outlet = {
     writePart: ({ keyValues }: ResultPart) => void (link.bufferedBytes += keyValues.length * MIB),
@@ -189,7 +189,7 @@ t.test('parts leave as the link drains, and a result without room is dropped', (
     const pairs = Array<KeyValue>(bytes / MIB).fill(pairOf('k', MIB));
     queue.add(splitResult({ kind: 'txn', result: deletionOf(pairs) })!, outlet);
   };
-  add(WIRE_LIMITS.heldBytesMax + 8 * MIB);
+  add(72 * MIB);
   t.equal(link.bufferedBytes, 2 * PART_BYTES + MIB, 'one result may exceed the limit');
   add(MIB);
   queue.onDrain();
@@ -210,7 +210,7 @@ t.test('parts leave as the link drains, and a result without room is dropped', (
 t.test('a write whose result was dropped is repeated under its id', async (t) => {
   const world = new World(t.name);
   const { kv } = await world.store();
-  const vast = deletionOf(Array<KeyValue>(300).fill(pairOf('k', MIB)));
+  const vast = deletionOf(Array<KeyValue>(500).fill(pairOf('k', MIB)));
   const small = deletionOf(Array<KeyValue>(4).fill(pairOf('k', MIB)));
   const repeats: unknown[] = [];
   const txn: ServedStore['txn'] = (_txn, attempt) => {

@@ -8,9 +8,9 @@ import {
   type Call,
   type CallMeter,
   type GrpcError,
-  type HeldBytes,
   type MeterCall,
   type Receiver,
+  type StreamedBody,
   type WebExchange,
 } from '../grpc';
 import { toJson, type Method, type MethodKind } from '../proto';
@@ -37,7 +37,6 @@ const STATUSES: Readonly<Record<keyof typeof GRPC_CODES, number>> = {
   unauthenticated: 401,
 };
 const JSON_TYPE = 'application/json';
-const CONGESTED_BYTES = 1024 * 1024;
 /** The gateway's way to send gRPC metadata. */
 const METADATA_PREFIX = 'grpc-metadata-';
 
@@ -47,21 +46,23 @@ export function respondError(exchange: WebExchange, { code, message }: GrpcError
   sendPage(exchange, { status: STATUSES[code], contentType: JSON_TYPE, body });
 }
 
-/** The clock, memory accounting and metrics of a gateway call. */
+/** The clock and metrics of a gateway call. */
 export interface GatewayCallOptions {
   readonly clock: Clock;
-  readonly memory: HeldBytes;
   readonly meterCall: MeterCall | undefined;
 }
 
 /** One request of the gateway. */
 export class GatewayCall implements Call<object> {
   readonly metadata: Call<object>['metadata'];
+  readonly memory: Call<object>['memory'];
   readonly meter: CallMeter | undefined;
   readonly trace: CallMeter['trace'];
   readonly #exchange: WebExchange;
   readonly #method: Method<MethodKind, object, object>;
   readonly #options: GatewayCallOptions;
+  /** Undefined for a unary call. */
+  readonly #streamed: StreamedBody | undefined;
   #heldBytes = 0;
   #signal: CallSignal | undefined;
   #onRoom: (() => void) | undefined;
@@ -85,6 +86,8 @@ export class GatewayCall implements Call<object> {
       user: '',
     });
     this.trace = this.meter?.trace;
+    this.memory = exchange.memory;
+    this.#streamed = this.#isStream ? exchange.streamed(() => this.#drained()) : undefined;
     exchange.onClose(() => this.#close());
   }
 
@@ -111,7 +114,11 @@ export class GatewayCall implements Call<object> {
   }
 
   get isCongested(): boolean {
-    return (this.#output?.writableLength ?? 0) > CONGESTED_BYTES;
+    return this.#streamed?.outflow.isCongested === true;
+  }
+
+  admits(bytes: number): boolean {
+    return this.#streamed?.outflow.admits(bytes) !== false;
   }
 
   send(message: object): void {
@@ -130,7 +137,7 @@ export class GatewayCall implements Call<object> {
       // This throws if the response exceeds the string or memory limit. No header is sent yet, so
       // the caller still gets the error.
       const text = JSON.stringify(toJson(this.#method.response, this.#answer));
-      this.#options.memory.take(text.length);
+      this.memory.take(text.length);
       this.#heldBytes = text.length;
       this.meter?.sent(text.length);
       this.#begin({ 'content-length': String(Buffer.byteLength(text)) }).end(text);
@@ -143,19 +150,19 @@ export class GatewayCall implements Call<object> {
     if (!this.#hasEnded) this.meter?.ended('cancelled');
     this.#hasEnded = true;
     this.#isClosed = true;
-    this.#options.memory.hold(-this.#heldBytes);
+    this.memory.hold(-this.#heldBytes);
     this.#signal?.close();
     this.#onRoom?.();
     this.#receiver?.closed();
   }
 
+  #drained(): void {
+    this.#onRoom?.();
+    this.#receiver?.drained();
+  }
+
   #begin(headers = {}): Writable {
-    if (this.#output !== undefined) return this.#output;
-    this.#output = this.#exchange.respond(200, { 'content-type': JSON_TYPE, ...headers });
-    this.#output.on('drain', () => {
-      this.#onRoom?.();
-      this.#receiver?.drained();
-    });
+    this.#output ??= this.#exchange.respond(200, { 'content-type': JSON_TYPE, ...headers });
     return this.#output;
   }
 
@@ -163,7 +170,7 @@ export class GatewayCall implements Call<object> {
     const output = this.#begin();
     const line = `${JSON.stringify(json)}\n`;
     this.meter?.sent(line.length);
-    output.write(line);
+    this.#streamed?.write(Buffer.from(line));
     return output;
   }
 }

@@ -1,6 +1,6 @@
 /** Reads the JSON messages of a gateway request, within the limits on size and memory. */
 import { JsonParser, JsonSyntaxError } from '../../../base/encoding/json-parser';
-import { GrpcError, type CallMeter, type HeldBytes, type WebExchange } from '../grpc';
+import { GrpcError, type CallMeter, type WebExchange } from '../grpc';
 import { fromJson, type MessageType } from '../proto';
 import { JsonSplitter } from './json-splitter';
 
@@ -8,7 +8,6 @@ import { JsonSplitter } from './json-splitter';
 export interface BodyLimits {
   /** The most that is buffered: a whole body, or one message of a stream. */
   readonly bodyBytesMax: number;
-  readonly memory: HeldBytes;
 }
 
 /** One request's body. Buffered bytes count against the memory limit until the exchange closes. */
@@ -75,14 +74,14 @@ export class RequestBody {
     if (this.#heldBytes + bytes > this.#limits.bodyBytesMax) {
       throw new GrpcError('resourceExhausted', 'http: request body too large');
     }
-    this.#limits.memory.take(bytes);
+    this.#exchange.memory.take(bytes, this.#heldBytes);
     this.#heldBytes += bytes;
     return true;
   }
 
   /** Releases all but this many bytes. */
   #keep(bytes: number): void {
-    this.#limits.memory.hold(bytes - this.#heldBytes);
+    this.#exchange.memory.hold(bytes - this.#heldBytes);
     this.#heldBytes = bytes;
   }
 

@@ -11,8 +11,9 @@ import type { Http2Stream } from '../../../base/http';
 import { RealClock } from '../../../base/node';
 import { destroyLater } from '../../../base/test-support/destroy-later';
 import { ManualClock } from '../../../base/test-support/manual-clock';
-import { HeldMemory } from '../held-memory';
-import { KV, Watch } from '../proto';
+import { ClientMemory } from '../../client-memory';
+import { loneShare } from '../../test-support/etcd-member';
+import { KV } from '../proto';
 import {
   errorOfTrailers,
   formatTimeout,
@@ -92,6 +93,8 @@ t.test(
         metadata: {},
         signal,
         isCongested: true,
+        memory: loneShare(),
+        admits: () => false,
         send: nothing,
         end: nothing,
       };
@@ -163,34 +166,6 @@ t.test('a partial message is a copy, with room in proportion to what has arrived
   t.end();
 });
 
-t.test('a watch stream buffers a short burst only while the member holds little else', (t) => {
-  const memory = new HeldMemory();
-  const options = {
-    clock: new ManualClock(),
-    memory,
-    certificate: {},
-  } as unknown as ServerCallOptions;
-  const isCongested = (mib: number) => {
-    const stream = { queuedBytes: mib * 2 ** 20 } as unknown as Http2Stream;
-    return new ServerCall(stream, {}, Watch.watch, options).isCongested;
-  };
-  t.strictSame([1, 8, 9].map(isCongested), [false, false, true]);
-  const stream = { queuedBytes: 0, hasResponded: true, write: () => undefined };
-  const call = new ServerCall(stream as unknown as Http2Stream, {}, Watch.watch, options);
-  const burst = () => {
-    stream.queuedBytes = 0;
-    call.send({});
-    stream.queuedBytes = 2 * 2 ** 20;
-    let messages = 0;
-    for (; !call.isCongested && messages < 1_000; messages++) call.send({});
-    return messages;
-  };
-  t.strictSame([burst(), burst()], [64, 64]);
-  memory.hold(32 * 2 ** 20);
-  t.strictSame([1, 8, 9].map(isCongested), [false, true, true]);
-  t.end();
-});
-
 /** Serves puts that return their value, on a Unix socket, whose buffers are far below a window. */
 async function startEcho(t: Test) {
   const grpc = new GrpcServer({
@@ -199,7 +174,7 @@ async function startEcho(t: Test) {
     toGrpcError: (error) => new GrpcError('internal', String(error)),
     isOverload: () => false,
     messageBytesMax: 2 ** 21,
-    memory: new HeldMemory(),
+    memory: new ClientMemory(),
     meterCall: undefined,
     onRequest: () => undefined,
   });

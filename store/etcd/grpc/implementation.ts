@@ -3,6 +3,7 @@
  * gateway. Every call is a bidirectional stream; unary and server-streaming calls build on that.
  */
 import type { CertifiedNames } from '../../../base/tls';
+import type { MemoryShare } from '../../client-memory';
 import type { Given, Method, MethodKind } from '../proto';
 import { GrpcError, type GrpcErrorCode } from './status';
 import type { Client, Traced } from '../../load/request-trace';
@@ -21,6 +22,10 @@ export interface Call<Response> extends Traced {
   readonly signal: AbortSignal;
   /** Too much is buffered for the caller. A producer that can should wait for `drained`. */
   readonly isCongested: boolean;
+  /** What the call's connection holds of the member's memory. */
+  readonly memory: MemoryShare;
+  /** Whether a stream's connection has room for events of this size. If not, `drained` follows. */
+  admits(bytes: number): boolean;
   send(message: Given<Response>): void;
   /** Ends the call. An error is converted to a gRPC status for the caller. */
   end(error?: unknown): void;

@@ -11,9 +11,8 @@ export {
   type Receiver,
 } from './implementation';
 export { CallSignal } from './call-signal';
-export type { HeldBytes } from './held-bytes';
 export { frameMessage, MessageReader } from './message-frames';
 export { GrpcServer } from './server';
 export { errorOfTrailers, GRPC_CODES, GrpcError, trailersOf, type GrpcErrorCode } from './status';
 export { formatTimeout, parseTimeoutMs } from './timeout';
-export { exchangeOfHttp1, type WebExchange } from './web-exchange';
+export { Http1Clients, type StreamedBody, type WebExchange } from './web-exchange';

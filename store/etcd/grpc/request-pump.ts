@@ -4,7 +4,6 @@
  */
 import type { Http2Stream, StreamReader } from '../../../base/http';
 import type { MessageType } from '../proto';
-import type { HeldBytes } from './held-bytes';
 import type { Receiver } from './implementation';
 import { MessageReader } from './message-frames';
 import type { ServerCall } from './server-call';
@@ -17,7 +16,6 @@ export interface RequestPumpOptions {
   readonly call: ServerCall;
   readonly receiver: Receiver<object>;
   readonly messageBytesMax: number;
-  readonly memory: HeldBytes;
   /** Called with the size of each request. */
   readonly onMessage: (bytes: number) => void;
   readonly onClose: () => void;
@@ -75,12 +73,12 @@ export class RequestPump implements StreamReader {
   #hold(bytes: number): void {
     // After the call has ended, these bytes might never be released.
     if (this.#isOver) return;
-    this.#options.memory.take(bytes);
+    this.#options.call.memory.take(bytes);
     this.#heldBytes += bytes;
   }
 
   #release(): void {
-    this.#options.memory.hold(-this.#heldBytes);
+    this.#options.call.memory.hold(-this.#heldBytes);
     this.#heldBytes = 0;
   }
 

@@ -2,16 +2,18 @@
 import type { Clock } from '../../../base/ports/clock';
 import type { CertifiedNames } from '../../../base/tls';
 import type { Http2Headers, Http2Stream, ReadGate } from '../../../base/http';
+import type { MemoryShare } from '../../client-memory';
 import { CallSignal } from './call-signal';
-import type { HeldBytes } from './held-bytes';
 import type { Call, CallMeter, Implementation, MeterCall } from './implementation';
 import { framePieces } from './message-frames';
 import { trailersOf, type GrpcError } from './status';
+import type { Outflow, StreamWindow } from './stream-window';
 import { parseTimeoutMs } from './timeout';
 
 export interface ServerCallOptions {
   readonly clock: Clock;
-  readonly memory: HeldBytes;
+  readonly memory: MemoryShare;
+  readonly window: StreamWindow;
   readonly meterCall: MeterCall | undefined;
   /** Converts an implementation's error to the status for the caller. */
   readonly toGrpcError: (error: unknown) => GrpcError;
@@ -23,12 +25,13 @@ export interface ServerCallOptions {
 }
 
 const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as const;
-/** A stream that buffers more than this has a slow reader. */
-const CONGESTED_BYTES = 1024 * 1024;
-/** Watches may buffer this much while memory allows: a blocked one reads its events from disk. */
-const BURST_BYTES = 8 * 1024 * 1024;
-/** A burst of many small messages ends sooner, because blocked watches get fewer, larger ones. */
-const BURST_MESSAGES = 64;
+
+/** Makes an HTTP/2 stream report its queue to a window, which may reset it. */
+export function outflowOf(stream: Http2Stream, window: StreamWindow, onRoom: () => void): Outflow {
+  const outflow = window.open({ onRoom, reset: () => stream.reset('cancel') });
+  stream.onQueued = (bytes) => outflow.queue(bytes);
+  return outflow;
+}
 
 /** The server side of a gRPC call. */
 export class ServerCall implements Call<object> {
@@ -44,8 +47,8 @@ export class ServerCall implements Call<object> {
   #uploadMs = 0;
   #signal: CallSignal | undefined;
   #hasEnded = false;
-  /** Messages that were sent since the buffer last held at most `CONGESTED_BYTES`. */
-  #burstMessages = 0;
+  /** Only a streaming call has one. */
+  #outflow: Outflow | undefined;
 
   constructor(
     stream: Http2Stream,
@@ -82,12 +85,21 @@ export class ServerCall implements Call<object> {
     return this.#signal.signal;
   }
 
+  get memory(): MemoryShare {
+    return this.#options.memory;
+  }
+
   get isCongested(): boolean {
-    const { queuedBytes } = this.#stream;
-    const { memory } = this.#options;
-    const mayBurst = this.#method?.kind === 'duplex' && this.#burstMessages < BURST_MESSAGES;
-    if (mayBurst && memory.isNearlyEmpty) return queuedBytes > BURST_BYTES;
-    return queuedBytes > (memory.isFull ? 0 : CONGESTED_BYTES);
+    return this.#outflow?.isCongested === true;
+  }
+
+  admits(bytes: number): boolean {
+    return this.#outflow?.admits(bytes) !== false;
+  }
+
+  /** Counts the responses of a streaming call against its connection's window. */
+  joinWindow(onRoom: () => void): void {
+    this.#outflow = outflowOf(this.#stream, this.#options.window, onRoom);
   }
 
   /** A request of this size is complete. */
@@ -99,7 +111,6 @@ export class ServerCall implements Call<object> {
   send(message: object): void {
     if (this.#method === undefined || this.#hasEnded) return;
     if (!this.#stream.hasResponded) this.#stream.respond(HEADERS, { hasTrailers: true });
-    this.#burstMessages = this.#stream.queuedBytes > CONGESTED_BYTES ? this.#burstMessages + 1 : 0;
     const pieces = framePieces(this.#method.response, message);
     this.meter?.sent(pieces.reduce((sum, piece) => sum + piece.length, 0));
     if (this.#method.kind === 'unary') this.#end(pieces, undefined);
@@ -117,6 +128,7 @@ export class ServerCall implements Call<object> {
   closed(): void {
     if (!this.#hasEnded) this.meter?.ended('cancelled');
     this.#hasEnded = true;
+    this.#outflow?.close();
     this.#signal?.close();
   }
 

@@ -16,11 +16,12 @@ import {
 } from '../../../base/http';
 import { browserResponse, corsHeaders } from '../../../base/http/browser-guard';
 import { sendPage } from '../../../base/pages/send-page';
-import type { HeldBytes } from './held-bytes';
+import type { ClientMemory } from '../../client-memory';
 import type { Implementation, MeterCall } from './implementation';
 import { RequestPump } from './request-pump';
 import { ServerCall, type ServerCallOptions } from './server-call';
 import { GrpcError } from './status';
+import { StreamWindow } from './stream-window';
 import { exchangeOfHttp2, type WebExchange } from './web-exchange';
 
 /** The methods, limits and hooks of a {@link GrpcServer}. */
@@ -32,7 +33,7 @@ export interface GrpcServerOptions {
   readonly isOverload: ServerCallOptions['isOverload'];
   /** A larger request is rejected from its prefix, before its body arrives. */
   readonly messageBytesMax: number;
-  readonly memory: HeldBytes;
+  readonly memory: ClientMemory;
   readonly meterCall: MeterCall | undefined;
   /** Serves the requests that are not gRPC. */
   readonly onRequest: (exchange: WebExchange) => void;
@@ -55,7 +56,10 @@ const DISCARDING_READER: StreamReader = {
 /** Serves calls on the sockets that it is given. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
-  readonly #callOptions: Omit<ServerCallOptions, 'certificate' | 'connection' | 'address' | 'gate'>;
+  readonly #callOptions: Pick<
+    ServerCallOptions,
+    'clock' | 'toGrpcError' | 'isOverload' | 'meterCall'
+  >;
   readonly #pacer: ReadPacer;
   readonly #implementations: ReadonlyMap<string, Implementation>;
   /** Each connection, with the callback for its close. */
@@ -65,9 +69,9 @@ export class GrpcServer {
   #isStopping = false;
 
   constructor(options: GrpcServerOptions) {
-    const { clock, toGrpcError, isOverload, implementations, memory, meterCall } = options;
+    const { clock, toGrpcError, isOverload, implementations, meterCall } = options;
     this.#options = options;
-    this.#callOptions = { clock, toGrpcError, isOverload, memory, meterCall };
+    this.#callOptions = { clock, toGrpcError, isOverload, meterCall };
     this.#pacer = new ReadPacer(clock);
     this.#implementations = new Map(implementations.map((each) => [each.method.path, each]));
   }
@@ -80,11 +84,20 @@ export class GrpcServer {
     }
     socket.setNoDelay(true);
     const gate = this.#pacer.gate();
+    const address = clientAddress(socket);
+    const memory = this.#options.memory.open({ address, close: () => connection.destroy() });
+    const window = new StreamWindow(memory, {
+      clock: this.#options.clock,
+      sentBytes: () => socket.bytesWritten,
+      ping: (run) => connection.ping(run),
+    });
     const callOptions: ServerCallOptions = {
       ...this.#callOptions,
       certificate: certifiedNamesOf(socket),
       connection: Symbol(),
-      address: clientAddress(socket),
+      address,
+      memory,
+      window,
       gate,
     };
     const onMessage = (bytes: number): void => {
@@ -95,8 +108,10 @@ export class GrpcServer {
       // More than a member applies meanwhile, or watches would fall behind the writes.
       batchBytes: 1024 * 1024,
       onStream: (stream, headers) => this.#serve(stream, headers, socket, callOptions, onMessage),
-      onQueued: (bytes) => this.#options.memory.hold(bytes),
+      onQueued: (bytes) => memory.queue(bytes),
       onClose: () => {
+        memory.close();
+        window.close();
         this.#connections.get(connection)?.();
         this.#connections.delete(connection);
         this.#wideConnections.delete(connection);
@@ -139,14 +154,14 @@ export class GrpcServer {
     const head = { method: headers[':method'], headers };
     const page = browserResponse(head, socket);
     if (page !== undefined) {
-      const exchange = exchangeOfHttp2(stream, headers, callOptions.address);
+      const exchange = exchangeOfHttp2(stream, headers, callOptions);
       exchange.body.on('error', nothing).resume();
       sendPage(exchange, page);
       return exchange.body;
     }
     if (headers['content-type']?.startsWith('application/grpc') !== true) {
       const cors = corsHeaders(head, socket);
-      const exchange = exchangeOfHttp2(stream, headers, callOptions.address, cors);
+      const exchange = exchangeOfHttp2(stream, headers, callOptions, cors);
       this.#options.onRequest(exchange);
       return exchange.body;
     }
@@ -159,18 +174,19 @@ export class GrpcServer {
     }
     const { kind, request } = implementation.method;
     if (kind !== 'unary') this.#calls.add(call);
+    if (kind !== 'unary') call.joinWindow(() => pump.onDrain());
     const receiver = implementation.open(call);
-    const { messageBytesMax, memory } = this.#options;
+    const { messageBytesMax } = this.#options;
     const onClose = kind === 'unary' ? nothing : () => void this.#calls.delete(call);
-    return new RequestPump({
+    const pump = new RequestPump({
       stream,
       type: request,
       call,
       receiver,
       messageBytesMax,
-      memory,
       onMessage,
       onClose,
     });
+    return pump;
   }
 }

@@ -12,7 +12,8 @@ import { openLocalStore } from '../../replica';
 import { withEtcd } from '../../test-support/etcd-member';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { UserStore, type ServedStore } from '../../wire';
-import { HeldMemory } from '../held-memory';
+import { loneShare } from '../../test-support/etcd-member';
+import { ReadSlots } from './read-slots';
 import { KV } from '../proto';
 import { HOT_RANGE_LIMITS, HotRanges } from './hot-ranges';
 
@@ -52,7 +53,8 @@ function readerOf(store: ServedStore, hot: HotRanges, mayRead = () => true) {
   const source = {
     store: user,
     catchUp: () => store.get(RANGE.key),
-    memory: new HeldMemory(),
+    memory: loneShare(),
+    slots: new ReadSlots(),
     call,
   };
   const range = { start: RANGE.key, end: RANGE.rangeEnd };

@@ -68,16 +68,16 @@ export class HotRanges {
     if (isHot) {
       if (!serializable) await source.catchUp();
       await source.store.requireReading(range);
-      const kept = this.#lookUp(id, source.memory.bytesLeft);
+      const kept = this.#lookUp(id, source.memory);
       if (kept !== undefined) return kept;
     }
     // After catching up, a local read is linearizable.
     return this.#offer(id, range, await readRange(source, wanted, serializable || isHot));
   }
 
-  #lookUp(id: string, bytesMax: number): RangeAnswer | undefined {
+  #lookUp(id: string, memory: RangeSource['memory']): RangeAnswer | undefined {
     const entry = this.#entries.get(id);
-    if (entry === undefined || entry.bytes > bytesMax) return undefined;
+    if (entry === undefined || !memory.makeRoom(entry.bytes)) return undefined;
     const revision = this.#store.localRevision();
     // A watch that is up to date reports its progress within the call.
     entry.watch?.progressAt(revision);

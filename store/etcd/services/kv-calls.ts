@@ -4,7 +4,6 @@ import { pairBytes } from '../../answer-size';
 import type { KeyValue, Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
-import type { HeldMemory } from '../held-memory';
 import { HotRanges } from './hot-ranges';
 import {
   isSerializable,
@@ -30,6 +29,7 @@ import {
   rejectLargeAnswer,
   type RangeSource,
 } from './range-reading';
+import { ReadSlots } from './read-slots';
 import { headerOf, type ServedMember } from '../served-member';
 import { firstRange } from '../../load/request-trace';
 
@@ -44,12 +44,9 @@ const PART_BYTES = 1024 * 1024;
 const ANY_KEY = Uint8Array.of(0);
 
 /** Implements the `KV` service on a member's store. */
-export function kvCalls(
-  member: ServedMember,
-  access: Access,
-  memory: HeldMemory,
-): readonly Implementation[] {
+export function kvCalls(member: ServedMember, access: Access): readonly Implementation[] {
   const hotRanges = new HotRanges(member.store, member.clock);
+  const slots = new ReadSlots();
   const sourceOf = (call: Call<never>, { key, rangeEnd }: Of<typeof RangeRequest>): RangeSource => {
     const { trace } = call;
     if (trace !== undefined) trace.range = toKeyRange(key, rangeEnd);
@@ -58,7 +55,7 @@ export function kvCalls(
       // The cheapest linearizable read. `currentRevision` would not fail under a CORRUPT alarm.
       return member.store.get(ANY_KEY);
     };
-    return { store: access.storeOf(call), catchUp, memory, call };
+    return { store: access.storeOf(call), catchUp, memory: call.memory, slots, call };
   };
   const run = <T>(
     call: Call<never>,
@@ -70,7 +67,7 @@ export function kvCalls(
     if (trace !== undefined) trace.range = firstRange(txn);
     const applied = access.storeOf(call).txn(txn, { serializable, connection, timeoutMs, trace });
     return applied.then((result) => {
-      checkTxnAnswer(result, memory);
+      checkTxnAnswer(result, call.memory);
       return respond(result);
     }, rejectLargeAnswer);
   };

@@ -9,9 +9,10 @@ import { SeededRandom } from '../../../base/ports/random';
 import { MemoryEngine } from '../../engine';
 import type { KeyValue } from '../../kv';
 import { openLocalStore } from '../../replica';
-import { ALL_KEYS, withEtcd } from '../../test-support/etcd-member';
+import { ALL_KEYS, loneShare, withEtcd } from '../../test-support/etcd-member';
 import { UserStore } from '../../wire';
-import { HeldMemory } from '../held-memory';
+import { ClientMemory } from '../../client-memory';
+import { ReadSlots } from './read-slots';
 import { KV } from '../proto';
 import { toRangeOperation } from './kv-requests';
 import { readRange } from './range-reading';
@@ -110,16 +111,18 @@ t.test('a long read stops at the memory limit or when its caller leaves', async 
   const { store } = await withPairs(t, Array<number>(30).fill(200_000));
   const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' });
   for (const selection of [{}, { order: 'descending' }] as const) {
-    const memory = new HeldMemory(1_000_000);
+    const budget = new ClientMemory({ bytesMax: 1_000_000 });
+    const memory = budget.open({ address: 'test', close: () => undefined });
+    const slots = new ReadSlots();
     const call = new AbortController();
-    const source = { store: user, catchUp: () => Promise.resolve(), memory, call };
+    const source = { store: user, catchUp: () => Promise.resolve(), memory, slots, call };
     await t.rejects(readRange(source, { ...READ_ALL, selection }, true), /too many requests/);
     memory.take = (bytes) => {
       memory.hold(bytes);
       call.abort(new Error('gone'));
     };
     await t.rejects(readRange(source, { ...READ_ALL, selection }, true), /gone/);
-    t.equal(memory.bytesLeft, 1_000_000);
+    t.equal(budget.bytes, 0);
   }
 });
 
@@ -132,7 +135,8 @@ t.test('a long read is whole although its caller lost access for a moment', asyn
   const source = {
     store: new UserStore(store, { unnamed: store, identify }),
     catchUp: () => Promise.resolve(),
-    memory: new HeldMemory(),
+    memory: loneShare(),
+    slots: new ReadSlots(),
     call: new AbortController(),
   };
   const { encoded } = await readRange(source, READ_ALL, true);
@@ -141,14 +145,15 @@ t.test('a long read is whole although its caller lost access for a moment', asyn
 
 t.test('a long read frees its slot before it ends', async (t) => {
   const { store } = await withPairs(t, Array<number>(25).fill(200_000));
-  const memory = new HeldMemory();
+  const memory = loneShare();
+  const slots = new ReadSlots();
   const call = new AbortController();
-  for (let i = 0; i < 31; i++) void memory.inTurn(call, () => new Promise(() => undefined));
+  for (let i = 0; i < 31; i++) void slots.inTurn(call, () => new Promise(() => undefined));
   const list = store.list.bind(store);
   store.list = (...asked) =>
-    list(...asked).then((found) => memory.inTurn(call, () => Promise.resolve(found)));
+    list(...asked).then((found) => slots.inTurn(call, () => Promise.resolve(found)));
   const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' });
-  const source = { store: user, catchUp: () => Promise.resolve(), memory, call };
+  const source = { store: user, catchUp: () => Promise.resolve(), memory, slots, call };
   t.equal((await readRange(source, READ_ALL, true)).count, 25);
 });
 
@@ -203,12 +208,12 @@ t.test('reads that wait for a leader do not block serializable lists', async (t)
 });
 
 t.test('a queued read is skipped if its caller has left', async (t) => {
-  const memory = new HeldMemory();
+  const slots = new ReadSlots();
   let finish = (): void => undefined;
   const busy = new Promise<void>((resolve) => (finish = resolve));
-  const others = Array.from({ length: 32 }, () => memory.inTurn(new AbortController(), () => busy));
+  const others = Array.from({ length: 32 }, () => slots.inTurn(new AbortController(), () => busy));
   const caller = new AbortController();
-  const read = memory.inTurn(caller, () => Promise.resolve('read'));
+  const read = slots.inTurn(caller, () => Promise.resolve('read'));
   caller.abort(new Error('gone'));
   finish();
   await t.rejects(read, { message: 'gone' });

@@ -5,12 +5,13 @@
 import { keyAfter } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
 import { pairBytes, txnAnswerBytes } from '../../answer-size';
+import type { MemoryShare } from '../../client-memory';
 import type { KeyRange, KeyValue, ListResult, Revision, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { pairPicker, type OnPart, type PickedPairs } from '../../mvcc';
 import { GrpcError, type Call } from '../grpc';
-import type { HeldMemory } from '../held-memory';
 import type { RangeOperation } from './kv-requests';
+import type { ReadSlots } from './read-slots';
 import { EncodedPairs } from '../proto';
 import { refusal } from '../refusals';
 import type { UserStore } from '../../wire';
@@ -46,7 +47,8 @@ export interface RangeSource {
   readonly store: UserStore;
   /** Resolves when this member has applied all writes that completed before the call. */
   readonly catchUp: () => Promise<unknown>;
-  readonly memory: HeldMemory;
+  readonly memory: MemoryShare;
+  readonly slots: ReadSlots;
   /** The gRPC call, whose signal cancels queued and long reads. */
   readonly call: Pick<Call<never>, 'signal' | 'trace'>;
 }
@@ -62,7 +64,7 @@ export function readRange(
   if (!isGet) return readList(source, operation, serializable);
   const { trace } = source.call;
   return source.store.get(range.key, { revision, serializable, trace }).then((found) => {
-    if (source.memory.isFull) throw refusal('tooManyRequests');
+    requireRoom(source.memory, pairBytes(found.keyValue));
     const keyValues = found.keyValue === undefined ? [] : [found.keyValue];
     return { revision: found.revision, keyValues, more: false, count: keyValues.length };
   });
@@ -99,7 +101,10 @@ async function readEncoded(source: RangeSource, operation: RangeOperation): Prom
 /** The store sorts only a few megabytes. A longer result is read again, and sorted here. */
 async function readSorted(source: RangeSource, operation: RangeOperation): Promise<RangeAnswer> {
   const sorted = await list(source, operation);
-  if (!isCut(sorted, operation.limit)) return { ...sorted, count: sorted.count ?? 0 };
+  if (!isCut(sorted, operation.limit)) {
+    requireRoom(source.memory, bytesOf(sorted.keyValues));
+    return { ...sorted, count: sorted.count ?? 0 };
+  }
   let parts: (readonly KeyValue[])[] = [];
   const whole = await listInParts(source, inKeyOrder(operation), ({ offset, keyValues }) => {
     if (offset === 0) parts = [];
@@ -116,17 +121,23 @@ async function readSorted(source: RangeSource, operation: RangeOperation): Promi
  * stay applied, as they do in etcd when a response exceeds the message limit. For a lack of memory
  * the status is not that of overload, on which a client would repeat the writes.
  */
-export function checkTxnAnswer(result: Pick<TxnResult, 'results'>, memory: HeldMemory): void {
-  const bytesMax = Math.min(
-    ANSWER_BYTES_MAX,
-    Math.max(STORE_LIMITS.listBytesMax, memory.bytesLeft),
-  );
-  const bytes = txnAnswerBytes(result, bytesMax);
-  if (bytes <= bytesMax) return;
-  const error = tooLarge(bytes, bytesMax);
-  if (bytes > ANSWER_BYTES_MAX || !hasWrites(result)) throw error;
+export function checkTxnAnswer(result: Pick<TxnResult, 'results'>, memory: MemoryShare): void {
+  const bytes = txnAnswerBytes(result, ANSWER_BYTES_MAX);
+  if (bytes > ANSWER_BYTES_MAX) throw tooLarge(bytes);
+  if (memory.makeRoom(bytes)) return;
+  if (!hasWrites(result)) throw refusal('tooManyRequests');
+  if (bytes <= STORE_LIMITS.listBytesMax) return;
+  const error = tooLarge(bytes, STORE_LIMITS.listBytesMax);
   const cause = "the writes were applied, but the member's buffers are too full for the response";
   throw new GrpcError('internal', `${error.message}: ${cause}`);
+}
+
+function requireRoom(memory: MemoryShare, bytes: number): void {
+  if (!memory.makeRoom(bytes)) throw refusal('tooManyRequests');
+}
+
+function bytesOf(keyValues: readonly KeyValue[]): number {
+  return keyValues.reduce((sum, pair) => sum + pairBytes(pair), 0);
 }
 
 function hasWrites({ results }: Pick<TxnResult, 'results'>): boolean {
@@ -154,7 +165,14 @@ export async function* readPages(
     const page = await list(source, { ...operation, range, limit, revision }, () => ({
       withCount: isFirst,
     }));
-    yield page;
+    // The page stays in memory for as long as the client takes to read it.
+    const bytes = bytesOf(page.keyValues);
+    source.memory.take(bytes);
+    try {
+      yield page;
+    } finally {
+      source.memory.hold(-bytes);
+    }
     const last = page.keyValues.at(-1);
     if (last === undefined || !isCut(page, limit)) return;
     if (limit > 0) limit -= page.keyValues.length;
@@ -175,9 +193,9 @@ async function listInParts(
   const { memory, call } = source;
   let bytes = 0;
   const charge = ({ offset = 0, keyValues }: Omit<PickedPairs, 'more'>): void => {
-    const total = keyValues.reduce((sum, pair) => sum + pairBytes(pair), offset === 0 ? 0 : bytes);
+    const total = bytesOf(keyValues) + (offset === 0 ? 0 : bytes);
     if (total > ANSWER_BYTES_MAX) throw tooLarge(total);
-    memory.take(total - bytes);
+    memory.take(total - bytes, bytes);
     bytes = total;
   };
   const inParts = (freeSlot: () => void): ListOptions => ({
@@ -215,12 +233,12 @@ async function prepare(
 
 /** One list of this member's state, by default with its count. */
 function list(
-  { store, memory, call }: RangeSource,
+  { store, slots, call }: RangeSource,
   { range, revision, limit, keysOnly, selection }: RangeOperation,
   options?: (freeSlot: () => void) => ListOptions,
 ): Promise<ListResult & PickedPairs> {
   call.trace?.enter('admission');
-  return memory.inTurn(call, (freeSlot) =>
+  return slots.inTurn(call, (freeSlot) =>
     store.list(asRange(range), {
       revision,
       limit,

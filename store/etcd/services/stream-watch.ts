@@ -80,7 +80,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
       this.#refuse(refused);
       return true;
     }
-    if (call.isCongested) {
+    if (batch.kind === 'events' ? !call.admits(bytesOf(batch.events)) : call.isCongested) {
       this.#isBlocked = true;
       return false;
     }

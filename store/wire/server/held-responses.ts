@@ -1,10 +1,13 @@
 /**
- * Responses that wait for room on a link. A few reads of large values would otherwise overflow and
- * end the link, and so would their retry.
+ * Responses that wait for room on a link. They count against the connection's share of the member's
+ * memory, as does the link's own backlog. Without room, a response is dropped, and its client
+ * repeats the request once it has read the earlier ones.
  */
 import type { Link } from '../../../base/ports/network';
 import { pairBytes, txnAnswerBytes } from '../../answer-size';
-import type { StoreError } from '../../errors';
+import type { MemoryShare } from '../../client-memory';
+import { storeError, type StoreError } from '../../errors';
+import { STORE_LIMITS } from '../../limits';
 import { WIRE_LIMITS } from '../flow-control';
 import type { ServerBody } from '../messages';
 
@@ -14,29 +17,87 @@ import type { ServerBody } from '../messages';
  */
 const LINK_BYTES_MAX = 4 * WIRE_LIMITS.linkBufferedBytesMax;
 
+/** A link reports no drain below this backlog, so it is not counted. */
+const IDLE_LINK_BYTES = 64 * 1024;
+/** A smaller response is never dropped. The limit on a connection's requests bounds those. */
+const SMALL_BYTES = 4 * 1024;
+/** Counting a result stops here, where no budget has room for it. */
+const COUNTED_BYTES_MAX = 1024 * 1024 * 1024;
+
+type Response = ServerBody | StoreError;
+
+/** The leading parts of one list. */
+export interface ListParts {
+  /** Like {@link HeldResponses.add}, but throws in place of dropping, which ends the read. */
+  add(part: ServerBody, write: () => void): void;
+  /** The read is over. */
+  readonly end: () => void;
+}
+
+/** The error in place of a result for which there was no room. */
+export function resultDropped(): StoreError {
+  const message = "Result dropped: unread responses have filled the member's buffers";
+  return storeError('STORE_OVERLOADED', message, { details: { reason: 'resultDropped' } });
+}
+
 /** The queue of one connection. */
 export class HeldResponses {
   readonly #link: Pick<Link, 'bufferedBytes'>;
+  readonly #memory: MemoryShare;
   readonly #held: { readonly bytes: number; readonly write: () => void }[] = [];
-  #bytes = 0;
+  #countedLinkBytes = 0;
 
-  constructor(link: Pick<Link, 'bufferedBytes'>) {
+  constructor(link: Pick<Link, 'bufferedBytes'>, memory: MemoryShare) {
     this.#link = link;
+    this.#memory = memory;
   }
 
-  get isOverfull(): boolean {
-    return this.#bytes > WIRE_LIMITS.heldBytesMax;
+  /** Whether the link has a backlog, and the connection no room for more. */
+  get isFull(): boolean {
+    const hasBacklog = this.#held.length > 0 || this.#link.bufferedBytes > IDLE_LINK_BYTES;
+    return hasBacklog && this.#memory.isFull;
   }
 
-  /** Calls `write` once the link has room, and all earlier responses are written. */
-  add(response: ServerBody | StoreError, write: () => void): void {
-    if (this.#held.length === 0 && this.#link.bufferedBytes <= LINK_BYTES_MAX) {
-      write();
-      return;
-    }
-    const bytes = response instanceof Error ? 0 : bytesOf(response);
-    this.#held.push({ bytes, write });
-    this.#bytes += bytes;
+  /** Call it when the link's backlog may have changed. */
+  countLink(): void {
+    const change = Math.max(0, this.#link.bufferedBytes - IDLE_LINK_BYTES) - this.#countedLinkBytes;
+    if (change === 0) return;
+    this.#countedLinkBytes += change;
+    this.#memory.queue(change);
+  }
+
+  /**
+   * Calls `write` once the link has room, and all earlier responses are written: with the response,
+   * or with {@link resultDropped}. One that completes a list in parts is never dropped.
+   */
+  add(response: Response, write: (response: Response) => void): void {
+    const isLastPart = 'offset' in response && response.offset > 0;
+    const isDropped = !isLastPart && this.isFull && bytesOf(response) > SMALL_BYTES;
+    this.#enqueue(isDropped ? resultDropped() : response, write);
+  }
+
+  /**
+   * A list whose part has to wait sets aside room for all its parts. Otherwise concurrent lists
+   * would fill the share together, and none would complete.
+   */
+  listParts(): ListParts {
+    let reservedBytes: number | undefined;
+    return {
+      add: (part, write) => {
+        if (reservedBytes === undefined && this.isFull) throw resultDropped();
+        if (reservedBytes === undefined && this.#mustWait) {
+          reservedBytes = STORE_LIMITS.listBytesMax;
+          this.#memory.hold(reservedBytes);
+        }
+        if (reservedBytes !== undefined) {
+          const usedBytes = Math.min(reservedBytes, bytesOf(part));
+          reservedBytes -= usedBytes;
+          this.#memory.hold(-usedBytes);
+        }
+        this.#enqueue(part, write);
+      },
+      end: () => this.#memory.hold(-(reservedBytes ?? 0)),
+    };
   }
 
   /** Writes while the link has at most `linkBytesMax` unsent. */
@@ -44,16 +105,31 @@ export class HeldResponses {
     while (this.#link.bufferedBytes <= linkBytesMax) {
       const next = this.#held.shift();
       if (next === undefined) return;
-      this.#bytes -= next.bytes;
+      this.#memory.queue(-next.bytes);
       next.write();
     }
   }
+
+  get #mustWait(): boolean {
+    return this.#held.length > 0 || this.#link.bufferedBytes > LINK_BYTES_MAX;
+  }
+
+  #enqueue(response: Response, write: (response: Response) => void): void {
+    if (!this.#mustWait) {
+      write(response);
+      return;
+    }
+    const bytes = bytesOf(response);
+    this.#held.push({ bytes, write: () => write(response) });
+    this.#memory.queue(bytes);
+  }
 }
 
-function bytesOf(body: ServerBody): number {
+function bytesOf(body: Response): number {
+  if (body instanceof Error) return 0;
   if ('keyValue' in body) return pairBytes(body.keyValue);
   if ('keyValues' in body) return body.keyValues.reduce((sum, pair) => sum + pairBytes(pair), 0);
-  if (body.kind === 'txn') return txnAnswerBytes(body.result, WIRE_LIMITS.heldBytesMax);
+  if (body.kind === 'txn') return txnAnswerBytes(body.result, COUNTED_BYTES_MAX);
   if (body.kind === 'sizes')
     return body.versions.reduce((sum, { key }) => sum + key.length + 64, 0);
   if (body.kind === 'reach') return 16 * body.periods.length;

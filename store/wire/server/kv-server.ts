@@ -4,6 +4,7 @@ import type { Link, LinkHandler } from '../../../base/ports/network';
 import type { Logger } from '../../../base/ports/logger';
 import { RELEASE_NUMBER } from '../../../base/releases';
 import { ANONYMOUS } from '../../auth';
+import { ClientMemory } from '../../client-memory';
 import type { LogMarks } from '../../founding';
 import type { LoadMonitor } from '../../load/load-monitor';
 import { Passwords } from '../access/passwords';
@@ -47,6 +48,8 @@ export interface KvServerOptions {
   /** Absent for a store whose state is always complete. */
   readonly gate?: StateGate;
   readonly logger: Logger;
+  /** The member's budget for all protocols. Default: one of the server's own. */
+  readonly memory?: ClientMemory;
   /** Absent for a store that no other process can reach. */
   readonly load?: LoadMonitor;
 }
@@ -56,6 +59,7 @@ export class KvServer {
   readonly #options: KvServerOptions;
   readonly #connections = new Set<ServerConnection>();
   readonly #authentication: Authentication | undefined;
+  readonly #memory: ClientMemory;
   readonly #stopHealth: () => void;
   #isStopping = false;
   #isGraceOver = false;
@@ -64,6 +68,7 @@ export class KvServer {
 
   constructor(options: KvServerOptions) {
     this.#options = options;
+    this.#memory = options.memory ?? new ClientMemory();
     const { store, credentials, members } = options;
     this.#authentication = credentials && {
       credentials,
@@ -99,6 +104,7 @@ export class KvServer {
       origin,
       access,
       gate,
+      memory: this.#memory,
       load: load && new ConnectionLoad(load, link, access),
       hello: () => this.#hello(origin),
       isStopping: () => this.#isStopping,

@@ -4,6 +4,7 @@
  * response to the write that made it and any progress notification for that revision.
  */
 import type { Link, LinkHandler } from '../../../base/ports/network';
+import type { MemoryShare } from '../../client-memory';
 import { storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { RequestTrace } from '../../load/request-trace';
@@ -17,7 +18,7 @@ import type { ClientMessage, ServerBody } from '../messages';
 import { splitResult } from '../result-parts';
 import { writeResponse } from '../codec/server-codec';
 import type { RequestStore } from './connection-access';
-import { HeldResponses } from './held-responses';
+import { HeldResponses, resultDropped } from './held-responses';
 import { forScheme } from './link-origin';
 import { MessageScreen } from './message-screen';
 import { callMembership } from './member-calls';
@@ -44,6 +45,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #watches = new Map<number, ServerWatch>();
   readonly #snapshot: ServedSnapshot;
   readonly #outbox: WatchOutbox;
+  readonly #memory: MemoryShare;
   readonly #held: HeldResponses;
   readonly #split: SplitResponses;
   readonly #turns: ServedTurns;
@@ -58,11 +60,17 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#context = context;
     this.#screen = new MessageScreen(link, context);
     this.#snapshot = new ServedSnapshot(link);
-    this.#held = new HeldResponses(link);
-    this.#split = new SplitResponses(link);
+    const close = (): void => {
+      link.close(1013, "unread responses have filled the member's buffers");
+      this.onClose();
+    };
+    this.#memory = context.memory.open({ address: link.remoteAddress, close });
+    this.#held = new HeldResponses(link, this.#memory);
+    this.#split = new SplitResponses(link, this.#memory);
     this.#cork = new FrameCork(link, {
       waitsForInput: true,
       beforeFlush: () => this.#outbox.flush(),
+      afterFlush: () => this.#held.countLink(),
     });
     this.#outbox = new WatchOutbox(this.#cork.writer);
     this.#turns = new ServedTurns(context, (id, grant) =>
@@ -97,6 +105,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#isClosed = true;
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
+    this.#memory.close();
     this.#snapshot.close();
     this.#turns.close();
     this.#split.close();
@@ -105,6 +114,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   onDrain(): void {
+    this.#held.countLink();
     this.#split.onDrain();
     this.#held.drain();
     this.#steer();
@@ -131,7 +141,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   isCongested(): boolean {
-    return this.#link.bufferedBytes + this.#cork.writer.length > WIRE_LIMITS.linkBufferedBytesMax;
+    const bytes = this.#link.bufferedBytes + this.#cork.writer.length;
+    return bytes > WIRE_LIMITS.linkBufferedBytesMax || this.#held.isFull;
   }
 
   write(id: number, body: ServerBody, trace?: RequestTrace): void {
@@ -174,14 +185,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         if (isFirst) this.#context.access.logIn(body);
         else this.#link.close(1002, 'a login must be the first message');
         return;
-      case 'ping': {
+      case 'ping':
         this.write(id, { kind: 'pong' });
         return;
-      }
-      case 'watch': {
+      case 'watch':
         this.#openWatch(id, body);
         return;
-      }
       case 'cancelWatch':
         this.#watches.get(id)?.close();
         this.#watches.delete(id);
@@ -231,24 +240,17 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   #settle(id: number, kind: string, answer: ServerBody | StoreError, trace?: RequestTrace): void {
     // Reading the clock is a noticeable part of a get.
     if (kind !== 'get' || this.#isPaused) trace?.enter('respond');
-    const finish = (response = answer): void => {
+    const finish = (response: ServerBody | StoreError): void => {
       this.#requests -= 1;
       this.#answer(id, kind, response, trace);
       this.#steer();
       if (this.#requests === 0) this.#context.onIdle();
     };
-    const maySplit = this.#screen.acceptsParts && !this.#isClosed && !(answer instanceof Error);
+    const maySplit = this.#screen.acceptsParts && !(answer instanceof Error);
     const split = maySplit ? splitResult(answer) : undefined;
-    if (split === undefined) this.#inTurn(answer, finish);
+    if (this.#isClosed) finish(answer);
+    else if (split === undefined) this.#held.add(answer, finish);
     else this.#split.add(split, { writePart: (part) => this.write(id, part, trace), finish });
-  }
-
-  #inTurn(response: ServerBody | StoreError, write: () => void): void {
-    if (this.#isClosed) write();
-    else this.#held.add(response, write);
-    if (!this.#held.isOverfull) return;
-    this.#link.close(1013, `unread responses exceeded ${WIRE_LIMITS.heldBytesMax} bytes`);
-    this.onClose();
   }
 
   #answer(id: number, kind: string, answer: ServerBody | StoreError, trace?: RequestTrace): void {
@@ -270,14 +272,17 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'get':
       case 'count':
         return callRead(store, member, body, trace);
-      case 'list':
+      case 'list': {
+        const parts = this.#held.listParts();
         return callRead(store, member, body, trace, (part) => {
+          if (this.#isClosed) throw resultDropped();
           const response = { kind: 'listPart', ...part } as const;
-          this.#inTurn(response, () => {
+          parts.add(response, () => {
             this.write(id, response, trace);
             this.#cork.flush();
           });
-        });
+        }).finally(parts.end);
+      }
       case 'load':
         return load?.report(origin) ?? Promise.reject(storeError('STORE_INVALID', NO_LOAD));
       case 'sizes':

@@ -1,5 +1,6 @@
 /** What a connection needs of its server. */
 import type { Link } from '../../../base/ports/network';
+import type { ClientMemory } from '../../client-memory';
 import type { ServerBody } from '../messages';
 import type { ConnectionAccess } from './connection-access';
 import type { ConnectionLoad } from './connection-load';
@@ -12,6 +13,7 @@ export interface ServerContext {
   readonly store: Pick<ServedStore, 'localRevision' | 'currentRevision' | 'openWatch' | 'turns'>;
   readonly access: ConnectionAccess;
   readonly gate?: StateGate | undefined;
+  readonly memory: ClientMemory;
   readonly origin: LinkOrigin;
   readonly load?: ConnectionLoad | undefined;
   /** The first message of each connection. */

@@ -3,10 +3,11 @@
  * result is in memory once, and other responses, events and pongs pass between its parts.
  */
 import type { Link } from '../../../base/ports/network';
-import { storeError, type StoreError } from '../../errors';
-import { WIRE_LIMITS } from '../flow-control';
+import type { MemoryShare } from '../../client-memory';
+import type { StoreError } from '../../errors';
 import type { ServerBody } from '../messages';
 import { PART_BYTES, type ResultPart, type SplitResult } from '../result-parts';
+import { resultDropped } from './held-responses';
 
 /** Parts wait above this link backlog. */
 const LINK_BYTES_MAX = 2 * PART_BYTES;
@@ -29,21 +30,23 @@ interface Entry {
 export class SplitResponses {
   readonly #link: Pick<Link, 'bufferedBytes'>;
   readonly #entries: Entry[] = [];
-  #bytes = 0;
+  readonly #memory: MemoryShare;
 
-  constructor(link: Pick<Link, 'bufferedBytes'>) {
+  constructor(link: Pick<Link, 'bufferedBytes'>, memory: MemoryShare) {
+    this.#memory = memory;
     this.#link = link;
   }
 
   /**
-   * A result for which the queue has no room is dropped. Its client hears of that once the earlier
+   * A result for which there is no room is dropped. Its client hears of that once the earlier
    * results have left, and repeats the request. A write then gets its first result again (S54).
+   * The first result may exceed the budget, or one that never fits would be repeated for ever.
    */
   add({ parts, response }: SplitResult, outlet: SplitOutlet): void {
     const bytes = parts.reduce((sum, each) => sum + each.bytes, 0);
-    if (this.#bytes === 0 || this.#bytes + bytes <= WIRE_LIMITS.heldBytesMax) {
+    if (this.#memory.makeRoom(bytes) || (this.#entries.length === 0 && !this.#memory.isFull)) {
       this.#entries.push({ parts: parts.toReversed(), response, outlet });
-      this.#bytes += bytes;
+      this.#memory.queue(bytes);
     } else this.#entries.push({ parts: [], response: resultDropped(), outlet });
     this.#fill();
   }
@@ -56,7 +59,6 @@ export class SplitResponses {
 
   /** Ends all requests without their parts, once the connection is gone. */
   close(): void {
-    this.#bytes = 0;
     for (const { response, outlet } of this.#entries.splice(0)) outlet.finish(response);
   }
 
@@ -71,16 +73,11 @@ export class SplitResponses {
     if (entry === undefined) return;
     const next = entry.parts.pop();
     if (next !== undefined) {
-      this.#bytes -= next.bytes;
+      this.#memory.queue(-next.bytes);
       entry.outlet.writePart(next.part);
     }
     if (entry.parts.length > 0) return;
     this.#entries.shift();
     entry.outlet.finish(entry.response);
   }
-}
-
-function resultDropped(): StoreError {
-  const message = `Result dropped: unread results exceeded ${WIRE_LIMITS.heldBytesMax} bytes`;
-  return storeError('STORE_OVERLOADED', message, { details: { reason: 'resultDropped' } });
 }

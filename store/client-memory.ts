@@ -1,0 +1,199 @@
+/**
+ * The one budget for what a member holds for its clients, over all protocols: partial requests,
+ * results being read, and unsent responses and events. Each connection has a share of it.
+ *
+ * A connection that is over its share gets no more. If the budget itself runs out, connections that
+ * do not read are closed, so that they cannot keep the memory from the others.
+ */
+import type { Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
+import { storeError } from './errors';
+import { memoryBudget } from './memory-budget';
+
+/** The limits, as parts of the budget. */
+const PARTS = {
+  /** A connection that holds this much gets no further response. */
+  share: 1 / 2,
+  /** Kept for the connections that hold at most `little`. */
+  reserve: 1 / 16,
+  little: 1 / 64,
+  /** Some responses cannot be rejected. Beyond this, the connection that holds most is closed. */
+  ceiling: 3 / 2,
+} as const;
+
+/** A connection is stalled if it moves less than this part of what it holds in one interval. */
+const PROGRESS_MIN = 1 / 16;
+/** How often progress is judged, while more than the reserve is held. */
+export const STALL_CHECK_MS = 1_000;
+/** Closing a connection that holds less would gain nothing. */
+const STALLED_BYTES_MIN = 64 * 1024;
+
+const NO_ROOM = 'Request rejected: the buffers for clients are full, from too many requests';
+
+/** The size of a {@link ClientMemory}, and how it finds and reports stalled connections. */
+export interface ClientMemoryOptions {
+  readonly bytesMax?: number | undefined;
+  /** Without it, no connection counts as stalled. */
+  readonly clock?: Clock;
+  readonly logger?: Pick<Logger, 'warn'>;
+}
+
+/** The connection that a share belongs to. */
+export interface ShareOwner {
+  readonly address: string;
+  /** Ends the connection at once. Never called from within a call of the share. */
+  readonly close: () => void;
+}
+
+/** What one connection holds. After `close`, it counts nothing and has no room. */
+export interface MemoryShare {
+  /** Whether the connection should buffer as little as it can. */
+  readonly isFull: boolean;
+  /**
+   * Whether `bytes` more fit, if need be by closing stalled connections. `ownBytes` are already held
+   * for the same response, which may outgrow the share.
+   */
+  makeRoom(bytes: number, ownBytes?: number): boolean;
+  /** Counts bytes, or throws `STORE_OVERLOADED` if {@link makeRoom} finds no room. */
+  take(bytes: number, ownBytes?: number): void;
+  /** Counts bytes unconditionally. A negative number releases them. */
+  hold(bytes: number): void;
+  /** Like {@link hold}, for bytes that wait for the client. Their release shows that it reads. */
+  queue(bytes: number): void;
+  close(): void;
+}
+
+interface Account {
+  readonly owner: ShareOwner;
+  bytes: number;
+  queuedBytes: number;
+  /** What it held at the last check, and what it has moved since. */
+  checkedBytes: number;
+  movedBytes: number;
+  isClosed: boolean;
+}
+
+/** The budget of one member. */
+export class ClientMemory {
+  readonly #options: ClientMemoryOptions;
+  readonly #bytesMax: number;
+  readonly #accounts = new Set<Account>();
+  /** As of the last check, the largest first. */
+  #stalled: Account[] = [];
+  #bytes = 0;
+  #cancelCheck: (() => void) | undefined;
+
+  constructor(options: ClientMemoryOptions = {}) {
+    this.#options = options;
+    this.#bytesMax = options.bytesMax ?? memoryBudget().clientBytes;
+  }
+
+  /** What all connections hold. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Starts counting for a connection, which must close the share when it ends. */
+  open(owner: ShareOwner): MemoryShare {
+    const counts = { bytes: 0, queuedBytes: 0, checkedBytes: 0, movedBytes: 0 };
+    const account: Account = { owner, ...counts, isClosed: false };
+    this.#accounts.add(account);
+    const makeRoom = (bytes: number, ownBytes = 0): boolean =>
+      this.#makeRoom(account, bytes, ownBytes);
+    const hold = (bytes: number): void => {
+      // An upload or a long read goes on. More requests are no progress while responses are unread.
+      if (bytes > 0 && account.queuedBytes === 0) account.movedBytes += bytes;
+      this.#count(account, bytes);
+    };
+    return {
+      get isFull() {
+        return !makeRoom(1);
+      },
+      makeRoom,
+      hold,
+      take: (bytes, ownBytes) => {
+        if (makeRoom(bytes, ownBytes)) hold(bytes);
+        else throw storeError('STORE_OVERLOADED', NO_ROOM);
+      },
+      queue: (bytes) => {
+        account.queuedBytes += bytes;
+        if (bytes < 0) account.movedBytes -= bytes;
+        this.#count(account, bytes);
+      },
+      close: () => this.#close(account),
+    };
+  }
+
+  #makeRoom(account: Account, bytes: number, ownBytes: number): boolean {
+    const bytesMax = this.#bytesMax;
+    if (account.isClosed || account.bytes - ownBytes >= bytesMax * PARTS.share) return false;
+    const holdsLittle = account.bytes + bytes <= bytesMax * PARTS.little;
+    const allowedBytes = (holdsLittle ? bytesMax : bytesMax * (1 - PARTS.reserve)) - bytes;
+    if (this.#bytes <= allowedBytes) return true;
+    const others = this.#stalled.filter((each) => each !== account && isStalled(each));
+    const stalledBytes = others.reduce((sum, each) => sum + each.bytes, 0);
+    if (this.#bytes - stalledBytes > allowedBytes) return false;
+    for (const each of others) if (this.#bytes > allowedBytes) this.#evict(each);
+    return true;
+  }
+
+  #count(account: Account, bytes: number): void {
+    if (account.isClosed) return;
+    account.bytes += bytes;
+    this.#bytes += bytes;
+    if (bytes <= 0) return;
+    while (this.#bytes > this.#bytesMax * PARTS.ceiling) {
+      this.#evict(this.#accounts.values().reduce((a, b) => (b.bytes > a.bytes ? b : a)));
+    }
+    this.#checkLater();
+  }
+
+  get #isNearlyEmpty(): boolean {
+    return this.#bytes <= this.#bytesMax * PARTS.reserve;
+  }
+
+  #checkLater(): void {
+    if (this.#cancelCheck !== undefined || this.#isNearlyEmpty) return;
+    for (const account of this.#accounts) {
+      account.checkedBytes = account.bytes;
+      account.movedBytes = 0;
+    }
+    this.#cancelCheck = this.#options.clock?.after(STALL_CHECK_MS, () => this.#check()) ?? nothing;
+  }
+
+  #check(): void {
+    this.#cancelCheck = undefined;
+    const stalled = this.#isNearlyEmpty ? [] : [...this.#accounts].filter(isStalled);
+    this.#stalled = stalled.sort((a, b) => b.bytes - a.bytes);
+    this.#checkLater();
+  }
+
+  #evict(account: Account): void {
+    const { owner, bytes } = account;
+    this.#options.logger?.warn('closed a connection whose unread responses left no room', {
+      remoteAddress: owner.address,
+      bytes,
+    });
+    this.#close(account);
+    // The caller may be in the middle of delivering events, which closing would cancel.
+    void Promise.resolve().then(owner.close);
+  }
+
+  #close(account: Account): void {
+    this.#count(account, -account.bytes);
+    account.isClosed = true;
+    this.#accounts.delete(account);
+    if (!this.#isNearlyEmpty) return;
+    this.#cancelCheck?.();
+    this.#cancelCheck = undefined;
+    this.#stalled = [];
+  }
+}
+
+function isStalled({ bytes, checkedBytes, movedBytes }: Account): boolean {
+  return bytes >= STALLED_BYTES_MIN && movedBytes < checkedBytes * PROGRESS_MIN;
+}
+
+function nothing(): void {
+  return undefined;
+}
