@@ -64,6 +64,7 @@ export class WatchHub {
   readonly #watchers = new Set<WatcherState>();
   readonly #synced = new Audience();
   readonly #catchingUp = new Set<WatcherState>();
+  readonly #blocked = new Set<WatcherState>();
   /** Watchers with a progress request that is not yet delivered. */
   readonly #progressWanted = new Set<WatcherState>();
   #revision: Revision;
@@ -88,9 +89,7 @@ export class WatchHub {
 
   /** The number of watches that are catching up or blocked. */
   get slow(): number {
-    let slow = 0;
-    for (const { state } of this.#watchers) if (state !== 'synced') slow += 1;
-    return slow;
+    return this.#catchingUp.size + this.#blocked.size;
   }
 
   /** Starts a watch. One that starts below the compact revision ends with that notice (S37). */
@@ -152,7 +151,7 @@ export class WatchHub {
   compact(compactRevision: Revision): void {
     assert(compactRevision >= this.#compactRevision, 'the compact revision never falls');
     this.#compactRevision = compactRevision;
-    for (const watcher of this.#watchers) this.#endIfCompacted(watcher);
+    for (const watcher of [...this.#catchingUp, ...this.#blocked]) this.#endIfCompacted(watcher);
   }
 
   /** The next history read; undefined if all watchers are synced or blocked. */
@@ -229,7 +228,7 @@ export class WatchHub {
   /** Resumes a watcher whose sink has room again. */
   unblock(watcher: Watcher): void {
     if (!this.#isMine(watcher)) return;
-    if (watcher.state === 'blocked') {
+    if (this.#blocked.delete(watcher)) {
       watcher.state = 'catchingUp';
       this.#catchingUp.add(watcher);
       this.#endIfCompacted(watcher);
@@ -301,6 +300,7 @@ export class WatchHub {
   #block(watcher: WatcherState): void {
     this.#synced.delete(watcher);
     this.#catchingUp.delete(watcher);
+    this.#blocked.add(watcher);
     watcher.wasBlocked = true;
     watcher.state = 'blocked';
   }
@@ -327,6 +327,7 @@ export class WatchHub {
     this.#watchers.delete(watcher);
     this.#synced.delete(watcher);
     this.#catchingUp.delete(watcher);
+    this.#blocked.delete(watcher);
     this.#progressWanted.delete(watcher);
     watcher.state = 'ended';
   }

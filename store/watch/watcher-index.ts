@@ -1,12 +1,11 @@
 /**
- * Finds the synced watchers of a key. Single-key watches are in a map. Ranges are in an array
- * sorted by start, with the running maximum of their ends, so a backward scan from the last range
- * that starts at or before the key stops once no earlier range can reach it. Watchers of the same
- * range share one entry: 60 prefixes with 100 watchers each are 60 entries.
+ * Finds the synced watchers of a key. Single-key watches are in a map. Ranges are in an
+ * interval tree. Watchers of the same range share one entry: 60 prefixes with 100 watchers each are
+ * 60 entries.
  */
-import { assert } from '../../base/assert';
 import { bytesId } from '../../base/encoding/bytes';
 import type { KeyRange } from '../kv';
+import { RangeTree } from './range-tree';
 import { rangeId, singleKey } from './watch-range';
 import type { WatcherState } from './watcher';
 
@@ -21,10 +20,7 @@ interface Group {
 export class WatcherIndex {
   readonly #byKey = new Map<string, Group>();
   readonly #ranges = new Map<string, Group>();
-  /** By start; rebuilt on the first look-up after a change. */
-  #sorted: readonly Group[] | undefined;
-  /** Per position the furthest end of all groups up to it; undefined reaches to the last key. */
-  #furthest: readonly (Uint8Array | undefined)[] = [];
+  readonly #tree = new RangeTree<Group>();
 
   /** The number of different ranges. */
   get size(): number {
@@ -39,7 +35,7 @@ export class WatcherIndex {
     if (group === undefined) {
       group = { id, range: watcher.range, watchers: new Set() };
       groups.set(id, group);
-      if (key === undefined) this.#sorted = undefined;
+      if (key === undefined) this.#tree.add(group);
     }
     group.watchers.add(watcher);
   }
@@ -51,7 +47,7 @@ export class WatcherIndex {
     const group = groups.get(id);
     if (group?.watchers.delete(watcher) !== true || group.watchers.size > 0) return;
     groups.delete(id);
-    if (key === undefined) this.#sorted = undefined;
+    if (key === undefined) this.#tree.delete(group);
   }
 
   /** Calls `found` once for each set of watchers that `key` concerns. */
@@ -60,40 +56,6 @@ export class WatcherIndex {
       const group = this.#byKey.get(bytesId(key));
       if (group !== undefined) found(group.watchers);
     }
-    const sorted = this.#sorted ?? this.#sort();
-    for (let at = lastStartingAtOrBefore(sorted, key); at >= 0; at--) {
-      const reach = this.#furthest[at];
-      if (reach !== undefined && Buffer.compare(reach, key) <= 0) return;
-      const { range, watchers } = sorted[at] as Group;
-      const isBefore = range.end === undefined || Buffer.compare(key, range.end) < 0;
-      if (isBefore) found(watchers);
-    }
+    this.#tree.match(key, ({ watchers }) => found(watchers));
   }
-
-  #sort(): readonly Group[] {
-    const sorted = [...this.#ranges.values()];
-    sorted.sort((a, b) => Buffer.compare(a.range.start, b.range.start));
-    let reach: Uint8Array | undefined = new Uint8Array(0);
-    this.#furthest = sorted.map(({ range }) => {
-      const isFurther =
-        reach !== undefined && (range.end === undefined || Buffer.compare(range.end, reach) > 0);
-      if (isFurther) reach = range.end;
-      return reach;
-    });
-    assert(sorted.length === this.#furthest.length, 'each group has a reach');
-    this.#sorted = sorted;
-    return sorted;
-  }
-}
-
-/** The last group whose start is at or before `key`; -1 if there is none. */
-function lastStartingAtOrBefore(sorted: readonly Group[], key: Uint8Array): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (Buffer.compare((sorted[middle] as Group).range.start, key) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
 }

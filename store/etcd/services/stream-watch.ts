@@ -34,6 +34,8 @@ export interface StreamWatchOptions {
   readonly watchId: string;
   readonly request: Of<typeof WatchCreateRequest>;
   readonly startRevision: Revision;
+  /** The stream's watches that wait for {@link StreamWatch.unblock}. */
+  readonly blocked: Set<StreamWatch>;
   /** Why the caller may no longer read the range, if so. */
   readonly whyRefused: () => AuthRefusal | undefined;
   /** Reports that all up to `revision` was sent. Returns whether a progress round awaited it. */
@@ -52,7 +54,6 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   readonly #compactRevision: Revision;
   #handle: WatchHandle | undefined;
   #trace: Call<never>['trace'];
-  #isBlocked = false;
   #isRefused = false;
 
   constructor(options: StreamWatchOptions) {
@@ -81,7 +82,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
       return true;
     }
     if (batch.kind === 'events' ? !call.admits(bytesOf(batch.events)) : call.isCongested) {
-      this.#isBlocked = true;
+      this.#options.blocked.add(this);
       return false;
     }
     const { revision } = batch;
@@ -103,9 +104,8 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
 
   /** The stream has room again. */
   unblock(): void {
-    if (!this.#isBlocked || this.#options.call.isCongested) return;
-    this.#isBlocked = false;
-    this.#handle?.resume();
+    const { call, blocked } = this.#options;
+    if (!call.isCongested && blocked.delete(this)) this.#handle?.resume();
   }
 
   progressAt(revision: Revision): void {
@@ -113,6 +113,7 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   }
 
   close(): void {
+    this.#options.blocked.delete(this);
     this.#trace?.closeWatch();
     this.#handle?.close();
   }

@@ -30,6 +30,7 @@ class WatchStream implements Receiver<WatchRequest> {
   readonly #call: Call<WatchResponse>;
   readonly #store: UserStore;
   readonly #watches = new Map<string, StreamWatch>();
+  readonly #blocked = new Set<StreamWatch>();
   readonly #progress: ProgressRounds;
   #nextId = 0;
   #isOver = false;
@@ -63,7 +64,7 @@ class WatchStream implements Receiver<WatchRequest> {
   }
 
   drained(): void {
-    for (const watch of [...this.#watches.values()]) watch.unblock();
+    for (const watch of [...this.#blocked]) watch.unblock();
   }
 
   closed(): void {
@@ -112,10 +113,12 @@ class WatchStream implements Receiver<WatchRequest> {
       watchId,
       request,
       startRevision: request.startRevision === 0 ? next : request.startRevision,
+      blocked: this.#blocked,
       whyRefused: this.#store.lastingReader(range),
       onProgress: (each, revision) => this.#progress.reached(each, revision),
       onEnd: (each) => {
         this.#watches.delete(watchId);
+        this.#blocked.delete(each);
         this.#progress.left(each);
       },
     });
