@@ -4,7 +4,7 @@
  *
  * To modify the map during an iteration, iterate over a snapshot.
  */
-import { BTree } from '../bundled/sorted-btree';
+import { BTree, diffAgainst } from '../bundled/sorted-btree';
 
 /** Order of keys: negative, 0 or positive. Must be total and never change. */
 export type Compare<K> = (a: K, b: K) => number;
@@ -87,6 +87,14 @@ export class OrderedMap<K, V extends object | string | number> implements Readon
     const copy = new OrderedMap<K, V>(this.#compare);
     copy.#tree = this.#tree.clone();
     return copy;
+  }
+
+  /** The keys whose values are not the same in `other`. It skips the nodes that both share. */
+  differingKeys(other: OrderedMap<K, V>): K[] {
+    const keys: K[] = [];
+    const add = (key: K): void => void keys.push(key);
+    diffAgainst(this.#tree, other.#tree, add, add, add);
+    return keys;
   }
 
   *entries({ from, to, reverse = false }: OrderedRange<K> = {}): IterableIterator<[K, V]> {

@@ -57,8 +57,8 @@ const OF_GRANTS: readonly Row[] = [
   [
     'the grants are trusted after an older release has changed users',
     'store/state/retained/open-retained.ts',
-    `stored?.authRevision === auth.revision`,
-    `stored !== undefined`,
+    `grants?.authRevision === auth.revision`,
+    `grants !== undefined`,
   ],
 ];
 

@@ -4,6 +4,7 @@ import { compareBytes, equalBytes, utf8 } from '../../base/encoding/bytes';
 import type { RangeOrKey } from '../key-range';
 import type { AuthRefusal } from './auth-refusal';
 import { ROOT, type AuthTable, type Permission, type Role, type User } from './auth-table';
+import { NameMap } from './name-map';
 
 /** A replicated change to the auth table. */
 export type AuthChange =
@@ -80,11 +81,8 @@ function changeUser(auth: AuthTable, change: UserChange): AuthTable | AuthRefusa
   }
   if (user === undefined) return 'userNotFound';
   switch (change.kind) {
-    case 'userDelete': {
-      const users = new Map(auth.users);
-      users.delete(name);
-      return changed(auth, { users });
-    }
+    case 'userDelete':
+      return changed(auth, { users: NameMap.of(auth.users).without(name) });
     case 'userChangePassword': {
       // A user created without a password never gets one.
       const passwordHash = user.passwordHash === '' ? '' : change.passwordHash;
@@ -119,12 +117,10 @@ function changeRole(auth: AuthTable, change: RoleChange): AuthTable | AuthRefusa
   if (role === undefined) return 'roleNotFound';
   switch (change.kind) {
     case 'roleDelete': {
-      const roles = new Map(auth.roles);
-      roles.delete(name);
-      const users = [...auth.users].map(([key, user]): [string, User] => {
-        return [key, user.roles.includes(name) ? withoutRole(user, name) : user];
-      });
-      return changed(auth, { roles, users: new Map(users) });
+      const users = NameMap.of(auth.users);
+      const holders = users.holdersOf(name).map((user) => withoutRole(user, name));
+      const roles = NameMap.of(auth.roles).without(name);
+      return changed(auth, { roles, users: users.with(holders) });
     }
     case 'roleGrantPermission':
       return withRole(auth, { name, permissions: granted(role, change.permission) });
@@ -152,11 +148,11 @@ function withoutRole(user: User, role: string): User {
 }
 
 function withUser(auth: AuthTable, user: User): AuthTable {
-  return changed(auth, { users: new Map(auth.users).set(user.name, user) });
+  return changed(auth, { users: NameMap.of(auth.users).with([user]) });
 }
 
 function withRole(auth: AuthTable, role: Role): AuthTable {
-  return changed(auth, { roles: new Map(auth.roles).set(role.name, role) });
+  return changed(auth, { roles: NameMap.of(auth.roles).with([role]) });
 }
 
 function changed(auth: AuthTable, change: Partial<AuthTable>): AuthTable {

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import type { RangeOrKey } from '../key-range';
+import { authDifferences, RecordWriter } from '../mvcc';
 import { changeAuth, EMPTY_AUTH_TABLE, rightsOf, type AuthChange, type AuthTable } from '.';
 
 const key = (name: string): RangeOrKey => ({ key: utf8(name) });
@@ -142,5 +143,47 @@ t.test('root may be deleted only while authentication is off', (t) => {
     [],
   );
   t.equal(after([{ kind: 'userDelete', user: 'root' }], off).users.size, 0);
+  t.end();
+});
+
+t.test('a change among 10,000 users looks at those that it changes', (t) => {
+  let looks = 0;
+  const counting: ProxyHandler<object> = {
+    get: (target, name): unknown => {
+      looks += 1;
+      return Reflect.get(target, name);
+    },
+  };
+  const users = new Map(
+    Array.from({ length: 10_000 }, (_, i) => {
+      const user = { name: `u${i}`, passwordHash: '', roles: i % 5_000 === 1 ? ['some'] : ['s'] };
+      return [user.name, new Proxy<typeof user>(user, counting)];
+    }),
+  );
+  const before = after([...ROLE, ...USER], { ...EMPTY_AUTH_TABLE, users });
+  looks = 0;
+  const changed = after(
+    [
+      { kind: 'roleDelete', role: 'some' },
+      { kind: 'userDelete', user: 'u7' },
+    ],
+    before,
+  );
+  const records = [...authDifferences(new RecordWriter(), before, changed)];
+  t.same(
+    records
+      .slice(1)
+      .map((each) => [Buffer.from(each.old!.engineKey.subarray(1)).toString(), !each.new]),
+    [
+      ['u7', true],
+      ['u5001', false],
+      ['u1', false],
+      ['some', true],
+    ],
+  );
+  t.ok(looks < 100, `${looks} looks`);
+  t.same([before.users.get('u1')?.roles, changed.users.get('u1')?.roles], [['some'], []]);
+  const again = after([...ROLE, { kind: 'roleDelete', role: 'some' }], changed);
+  t.equal([...authDifferences(new RecordWriter(), changed, again)].length, 1, 'it has no holders');
   t.end();
 });

@@ -13,5 +13,6 @@ export {
   type User,
 } from './auth-table';
 export { KeySet } from './key-set';
+export { NameMap } from './name-map';
 export { refusedAsAdmin, rightsOf, withoutKeys, type Rights } from './rights';
 export { passwordForms, withoutFinalNewline } from './root-password';

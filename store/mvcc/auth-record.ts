@@ -10,7 +10,8 @@
  * range, 3 a range to the end of all keys.
  */
 import { copyBytes, utf8 } from '../../base/encoding/bytes';
-import { EMPTY_AUTH_TABLE, type AuthTable, type Permission, type Role, type User } from '../auth';
+import { EMPTY_AUTH_TABLE, NameMap } from '../auth';
+import type { AuthTable, Permission, Role, User } from '../auth';
 import { corrupt, decodeBody, type BodyReader, type RecordWriter } from './checked-record';
 import { nameOfAuthKey, NAMESPACE } from './keyspace';
 
@@ -33,15 +34,13 @@ export function* authDifferences(
   if (before === after) return;
   const isNew = before.revision === EMPTY_AUTH_TABLE.revision;
   yield { old: isNew ? undefined : metaRecord(writer, before), new: metaRecord(writer, after) };
-  for (const name of new Set([...before.users.keys(), ...after.users.keys()])) {
-    const old = before.users.get(name);
-    const user = after.users.get(name);
-    if (old !== user) yield { old: userRecord(writer, old), new: userRecord(writer, user) };
+  for (const name of NameMap.of(after.users).differingNames(before.users)) {
+    const old = userRecord(writer, before.users.get(name));
+    yield { old, new: userRecord(writer, after.users.get(name)) };
   }
-  for (const name of new Set([...before.roles.keys(), ...after.roles.keys()])) {
-    const old = before.roles.get(name);
-    const role = after.roles.get(name);
-    if (old !== role) yield { old: roleRecord(writer, old), new: roleRecord(writer, role) };
+  for (const name of NameMap.of(after.roles).differingNames(before.roles)) {
+    const old = roleRecord(writer, before.roles.get(name));
+    yield { old, new: roleRecord(writer, after.roles.get(name)) };
   }
 }
 

@@ -15,6 +15,7 @@
  *   00 damaged     text: the error that revealed corruption while this state was in use (S7)
  *   00 retention   see `retained-record.ts`
  *   00 grants      see `grants-record.ts`
+ *   00 newGrants   see `grants-record.ts`
  *   00 untimed     see `untimed-record.ts`
  *   00 index       see `key-index/index-record.ts`
  *   00 unchecked   varint index: the state came as files then, and awaits its check (S75)
@@ -45,6 +46,7 @@ export const META_KEYS = {
   unchecked: metaKey('unchecked'),
   index: metaKey('index'),
   grants: metaKey('grants'),
+  newGrants: metaKey('newGrants'),
   untimed: metaKey('untimed'),
 } as const;
 

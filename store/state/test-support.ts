@@ -1,6 +1,7 @@
 /** A state store on a memory engine with a counter of entries, for the tests of this folder. */
 import { utf8, fromUtf8, keyAfter } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
+import type { AuthTable } from '../auth';
 import type { CommandBody, CommandResult } from '../command';
 import { MemoryEngine, type KvEngine } from '../engine';
 import type { Operation, Revision } from '../kv';
@@ -180,4 +181,9 @@ export class ReadCounter extends MemoryEngine {
     this.#nextStall = undefined;
     return stall;
   }
+}
+
+/** A table that compares by its content, whatever kind of map holds that. */
+export function plainAuth(auth: AuthTable): AuthTable {
+  return { ...auth, users: new Map(auth.users), roles: new Map(auth.roles) };
 }

@@ -4,7 +4,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import type { AuthChange, Caller } from '../auth';
 import type { CommandBody } from '../command';
 import type { Operation, Txn } from '../kv';
-import { at, Bench, CONF, LEASE, put, remove } from './test-support';
+import { at, Bench, CONF, LEASE, put, remove, plainAuth } from './test-support';
 
 const OTHER_LEASE = '00000000000000bb';
 const range = (start: string, end: string): { start: Uint8Array; end: Uint8Array } => ({
@@ -150,7 +150,7 @@ t.test('users are in the state hash and survive a restart', async (t) => {
   const hash = bench.store.stateHash();
   await bench.store.close();
   const again = await Bench.open(engine.crash(0));
-  t.same(again.store.auth(), bench.store.auth());
+  t.same(plainAuth(again.store.auth()), plainAuth(bench.store.auth()));
   await again.one(auth({ kind: 'userAdd', user: 'eve', passwordHash: 'hash' }));
   await again.one(auth({ kind: 'userDelete', user: 'eve' }));
   t.not(again.store.stateHash(), hash, 'the revision of users is part of it');

@@ -13,7 +13,7 @@
 import type { CertifiedNames } from '../../../base/tls';
 import type { MemberTable } from '../../../raft/service';
 
-const PREFIX = 'keelson-withdrawn:';
+export const PREFIX = 'keelson-withdrawn:';
 const ID_NAME = /^member\.([0-9a-f]{16})$/;
 
 /** What a removed member's certificates are known by. */

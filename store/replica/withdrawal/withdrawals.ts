@@ -1,10 +1,10 @@
 /** Records what removals withdraw, and ends the connections that this concerns (S89). */
 import type { Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
-import type { AuthChange } from '../../auth';
+import { NameMap, type AuthChange } from '../../auth';
 import { isStoreError } from '../../errors';
 import type { StateStore } from '../../state';
-import { isWithdrawn, marksOf, recordOf, type Shown } from './records';
+import { isWithdrawn, marksOf, PREFIX, recordOf, type Shown } from './records';
 
 /** What the holder of a withdrawn certificate is told. A WebSocket's close has 120 bytes for it. */
 export const WITHDRAWN =
@@ -54,7 +54,7 @@ export class Withdrawals {
     this.#seen = [auth, members];
     // A restore keeps the roles, but gives all members new IDs and forgets the removed ones.
     const isGone = (id: string): boolean => !members.members.has(id) && !this.#unconfirmed.has(id);
-    this.#marks = marksOf(auth.roles.keys(), isGone);
+    this.#marks = marksOf(NameMap.of(auth.roles).namesStartingWith(PREFIX), isGone);
     for (const [close, shown] of [...this.#open]) {
       if (this.#rejects(shown) && this.#open.delete(close)) close();
     }

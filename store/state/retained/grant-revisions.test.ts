@@ -3,6 +3,7 @@ import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { AuthChange, PermissionKind } from '../../auth';
 import type { MemoryEngine } from '../../engine';
+import { META_KEYS } from '../../mvcc';
 import { at, Bench, put, remove } from '../test-support';
 
 const RETAINS = { retainsHistory: true };
@@ -80,4 +81,19 @@ t.test('a grant that no longer fits the record counts as younger', async (t) => 
   const bench = await withUsers();
   await bench.apply(...Array.from({ length: 1_000 }, (_, i) => addUser(`u${i}`)).flat());
   t.same([since(bench, 'early'), since(bench, 'late'), since(bench, 'u0')], [3, 3, 4]);
+});
+
+t.test('most grants write only a short record, and all outlast a restart', async (t) => {
+  const bench = await withUsers();
+  const sizes = new Set<number | undefined>();
+  for (let i = 0; i < 100; i++) {
+    await bench.apply(...addUser(`u${i}`), put('z', ''));
+    sizes.add(bench.engine.getSync(META_KEYS.grants)?.length);
+  }
+  t.equal(sizes.size, 4);
+  const reopened = await reopen(bench.engine);
+  t.same(
+    ['early', 'u0', 'u50', 'u99'].map((user) => since(reopened, user)),
+    [2, 4, 54, 103],
+  );
 });

@@ -7,26 +7,60 @@ import { bytesId } from '../../../base/encoding/bytes';
 import { KeySet, type AuthStep, type AuthTable } from '../../auth';
 import { asRange, type RangeOrKey } from '../../key-range';
 import type { KeyRange } from '../../kv';
-import type { GrantsRecord } from '../../mvcc';
+import { putGrants, putNewGrants, RecordWriter } from '../../mvcc';
+import type { GrantsRecord, RecordSink } from '../../mvcc';
 
-/** Every change of users or roles rewrites the record. */
 const GRANTS_MAX = 1_000;
+/** Beyond this many new grants, the whole record is written again. */
+const NEW_GRANTS_MAX = 32;
 
-/** The record after a change. A revoked grant may stay in it, since a new grant replaces it. */
-export function withStep(record: GrantsRecord, step: AuthStep): GrantsRecord {
-  const revisions = new Map(record.revisions);
-  let { otherRevision } = record;
-  const id = grantedBy(step);
-  if (id !== undefined) {
-    revisions.delete(id);
-    revisions.set(id, step.revision);
+/** The latest grants. A revoked one may stay, since a new grant replaces it. */
+export class Grants implements GrantsRecord {
+  authRevision: number;
+  otherRevision: number;
+  readonly revisions: Map<string, number>;
+  /** What the stored record `grants` lacks, once this run has written it. */
+  #added:
+    { readonly baseAuthRevision: number; readonly revisions: Map<string, number> } | undefined;
+
+  constructor({ authRevision, otherRevision, revisions }: GrantsRecord) {
+    this.authRevision = authRevision;
+    this.otherRevision = otherRevision;
+    this.revisions = new Map(revisions);
   }
-  for (const [oldest, revision] of revisions) {
-    if (revisions.size <= GRANTS_MAX) break;
-    revisions.delete(oldest);
-    otherRevision = revision;
+
+  /** Notes a change of users or roles. */
+  step(step: AuthStep): void {
+    const id = grantedBy(step);
+    this.add(step.after.revision, id === undefined ? [] : [[id, step.revision]]);
   }
-  return { authRevision: step.after.revision, otherRevision, revisions };
+
+  /** Notes the grants that lead to `authRevision`, oldest first. */
+  add(authRevision: number, grants: Iterable<readonly [string, number]>): void {
+    this.authRevision = authRevision;
+    for (const [id, revision] of grants) {
+      for (const each of [this.revisions, this.#added?.revisions]) {
+        each?.delete(id);
+        each?.set(id, revision);
+      }
+    }
+    for (const [oldest, revision] of this.revisions) {
+      if (this.revisions.size <= GRANTS_MAX) break;
+      this.revisions.delete(oldest);
+      this.otherRevision = revision;
+    }
+  }
+
+  /** Writes what has changed. */
+  put(sink: RecordSink): void {
+    const { authRevision } = this;
+    const writer = new RecordWriter();
+    if (this.#added === undefined || this.#added.revisions.size > NEW_GRANTS_MAX) {
+      putGrants(writer, sink, this);
+      this.#added = { baseAuthRevision: authRevision, revisions: new Map() };
+    }
+    putNewGrants(writer, sink, { authRevision, ...this.#added });
+  }
 }
 
 /** The oldest revision since which a user's roles have covered a range; infinite if they do not. */

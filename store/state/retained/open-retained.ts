@@ -3,10 +3,11 @@ import type { Clock } from '../../../base/ports/clock';
 import type { AuthTable } from '../../auth';
 import { chunksOf, type KvEngine } from '../../engine';
 import { changeBounds, decodeChange, decodeGrants, decodeRetained } from '../../mvcc';
-import { decodeUntimed, FIRST_REVISION, META_KEYS } from '../../mvcc';
+import { decodeNewGrants, decodeUntimed, FIRST_REVISION, META_KEYS } from '../../mvcc';
 import type { AppliedRecord, HistoryStart, KeyIndex } from '../../mvcc';
-import type { GrantsRecord, RetainedRecord, UntimedRecord } from '../../mvcc';
+import type { RetainedRecord, UntimedRecord } from '../../mvcc';
 import { notAfter, withPeriod, type Period } from '../../timeline';
+import { Grants } from './grant-revisions';
 
 /** What a start has loaded of the state. */
 interface OpenedState extends HistoryStart {
@@ -22,7 +23,7 @@ export function wholeMs(clock: Clock | undefined): number {
 
 /** A member's records of its retained history. */
 export interface OpenedRetained extends RetainedRecord {
-  readonly grants: GrantsRecord;
+  readonly grants: Grants;
   readonly auth: AuthTable;
   readonly untimed: UntimedRecord;
   /** See `Retainer.wholeRevision`. */
@@ -64,11 +65,17 @@ async function wholeRevisionOf(engine: KvEngine, opened: OpenedState): Promise<n
 }
 
 /** An older release changes users without the record, and then every grant may be new. */
-function openGrants(engine: KvEngine, auth: AuthTable, revision: number): GrantsRecord {
+function openGrants(engine: KvEngine, auth: AuthTable, revision: number): Grants {
   const value = engine.getSync(META_KEYS.grants);
   const stored = value && decodeGrants(engine.location, value);
-  if (stored?.authRevision === auth.revision) return stored;
-  return { authRevision: auth.revision, otherRevision: revision, revisions: new Map() };
+  const grants = stored && new Grants(stored);
+  const newValue = engine.getSync(META_KEYS.newGrants);
+  const added = newValue && decodeNewGrants(engine.location, newValue);
+  if (added && added.baseAuthRevision === grants?.authRevision) {
+    grants.add(added.authRevision, added.revisions);
+  }
+  if (grants?.authRevision === auth.revision) return grants;
+  return new Grants({ authRevision: auth.revision, otherRevision: revision, revisions: new Map() });
 }
 
 /** Without the record, only a founder's new state is known to be current. */

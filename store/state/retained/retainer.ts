@@ -10,8 +10,8 @@ import type { Clock } from '../../../base/ports/clock';
 import { EMPTY_AUTH_TABLE, type AuthTable } from '../../auth';
 import type { EngineWriteOptions, KvEngine } from '../../engine';
 import type { KeyRange, Revision } from '../../kv';
-import { putGrants, putRetained, putUntimed, RecordWriter } from '../../mvcc';
-import type { AppliedRecord, GrantsRecord, KeyIndex, RecordSink, UntimedRecord } from '../../mvcc';
+import { putRetained, putUntimed, RecordWriter } from '../../mvcc';
+import type { AppliedRecord, KeyIndex, RecordSink, UntimedRecord } from '../../mvcc';
 import type { Reach } from '../../retained';
 import { appliedBy, type Timeline } from '../../timeline';
 import type { StoreTuning } from '../../tuning';
@@ -19,7 +19,7 @@ import type { StagedBatch } from '../apply/stage-batch';
 import type { ChoreQueue } from '../chore-queue';
 import type { Flusher } from '../flusher';
 import { eventsRevisionOf } from '../read/read-view';
-import { readableSince, withStep } from './grant-revisions';
+import { readableSince, type Grants } from './grant-revisions';
 import { HistoryTimes, type HistoryBounds } from './history-times';
 import type { OpenedRetained } from './open-retained';
 import { withSample } from './untimed';
@@ -50,7 +50,7 @@ export class Retainer {
   readonly #options: RetainerOptions;
   readonly #times: HistoryTimes;
   #releasedRevision: number;
-  #grants: GrantsRecord;
+  readonly #grants: Grants;
   /** The table that `#grants` describes. */
   #auth: AuthTable;
   /** A start may have assumed the grants' revisions, and the next start would assume later ones. */
@@ -95,9 +95,9 @@ export class Retainer {
     }
     this.#isFirstBatch = false;
     if (staged.authSteps.length === 0) return;
-    this.#grants = staged.authSteps.reduce(withStep, this.#grants);
+    for (const step of staged.authSteps) this.#grants.step(step);
     this.#auth = staged.auth;
-    if (this.#isStored) putGrants(new RecordWriter(), records, this.#grants);
+    if (this.#isStored) this.#grants.put(records);
   }
 
   /** The timeline, after ending its last period at the current revision. */
@@ -164,7 +164,7 @@ export class Retainer {
     const releasedRevision = Math.max(revision, this.#releasedRevision, this.retainedRevision);
     const batch = engine.batch();
     this.#put(batch, releasedRevision);
-    if (this.#hasUnsavedGrants) putGrants(new RecordWriter(), batch, this.#grants);
+    if (this.#hasUnsavedGrants) this.#grants.put(batch);
     this.#hasUnsavedGrants = false;
     this.#times.saved();
     await batch.write(options);

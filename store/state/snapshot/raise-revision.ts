@@ -14,7 +14,12 @@ import {
 } from '../../mvcc';
 
 /** A restore writes none of these, and the next open derives them from the revision. */
-const DERIVED_META = [META_KEYS.retention, META_KEYS.untimed, META_KEYS.grants];
+const DERIVED_META = [
+  META_KEYS.retention,
+  META_KEYS.untimed,
+  META_KEYS.grants,
+  META_KEYS.newGrants,
+];
 
 /** Writes one durable batch. The state must have no history. */
 export function writeRaisedRevision(

@@ -12,7 +12,7 @@ import type { CommandBody } from '../../command';
 import { encodeEnd, encodeRecords, SnapshotStreamParser } from './snapshot-format';
 import { StateImport } from './state-import';
 import { StateStore } from '../state-store';
-import { ALL, at, Bench, CLUSTER, CONF, put, remove, settle } from '../test-support';
+import { ALL, at, Bench, CLUSTER, CONF, put, remove, settle, plainAuth } from '../test-support';
 
 const LEASES = ['00000000000000a1', '00000000000000a2', '00000000000000a3'];
 const MEMBERS = ['1', '2'].map((n) => ({
@@ -177,7 +177,7 @@ t.test('a received state equals its source in every namespace', async (t) => {
     t.equal(store.compactRevision(), source.store.compactRevision());
     t.same(store.members(), source.store.members());
     t.same(store.alarms(), [alarm]);
-    t.same(store.auth(), source.store.auth());
+    t.same(plainAuth(store.auth()), plainAuth(source.store.auth()));
     const leases = (of: StateStore) =>
       new Map([...of.leases()].map((each) => [each.leaseId, each]));
     t.same(leases(store), leases(source.store));
@@ -200,7 +200,7 @@ t.test('a new namespace or meta record has its row in the table', (t) => {
   const local = Object.values(META_KEYS).filter((key) => !snapshotMetaKeys().includes(key));
   const { flushed, installed, damaged, retention, unchecked, index } = META_KEYS;
   const ofOneEngine = [flushed, installed, damaged, retention, unchecked, index];
-  const ofOneMember = [META_KEYS.grants, META_KEYS.untimed];
+  const ofOneMember = [META_KEYS.grants, META_KEYS.newGrants, META_KEYS.untimed];
   t.same(local, [...ofOneEngine, ...ofOneMember], 'what is about one engine stays there');
   t.end();
 });
