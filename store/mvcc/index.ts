@@ -69,8 +69,8 @@ export {
   type FlushedRecord,
 } from './meta';
 export { checkReadRevision, compactedError, futureError } from './read-revision';
-export { pairPicker, picksByValue } from './selection';
-export type { OnPart, PickedPairs, WantedPairs } from './selection';
+export { candidatesOf, pairPicker, picksByValue } from './selection';
+export type { Candidates, OnPart, PickedPairs, WantedPairs } from './selection';
 export type { WriteOutcome } from './session-record';
 export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
 export { isRestored, snapshotMetaKeys, TABLE_NAMESPACES } from './snapshot-content';

@@ -64,6 +64,24 @@ export function picksByValue({ keysOnly = false, limit, selection }: WantedPairs
   return !keysOnly && (limit !== 1 || selection === undefined);
 }
 
+/** The first `count` pairs of a selection, or all for 0. */
+export interface Candidates {
+  readonly selection: Selection;
+  readonly count: number;
+}
+
+/**
+ * The pairs that decide a picker's result, if their revisions tell them from the others. One beyond
+ * the limit decides `more`.
+ */
+export function candidatesOf({ limit = 0, selection }: WantedPairs): Candidates | undefined {
+  if (selection === undefined) return undefined;
+  const { sortBy, order } = selection;
+  const isByRevision = sortBy === 'createRevision' || sortBy === 'modRevision';
+  const isNarrow = hasBounds(selection) || (isByRevision && order !== undefined && limit > 0);
+  return isNarrow ? { selection, count: limit === 0 ? 0 : limit + 1 } : undefined;
+}
+
 /** Returns a copy of the pair with an empty value, for `keysOnly`. */
 export function withoutValue(keyValue: KeyValue): KeyValue {
   return { ...keyValue, value: EMPTY_BYTES };

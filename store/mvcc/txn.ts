@@ -14,7 +14,7 @@ import type { Compare, CountResult, KeyRange, KeyValue, Operation, OperationResu
 import type { Revision, Txn, TxnResult } from '../kv';
 import { holdsFor } from './compare';
 import { checkReadRevision, type KnownRevisions } from './read-revision';
-import { pairPicker, picksByValue } from './selection';
+import { candidatesOf, pairPicker, picksByValue, type Candidates } from './selection';
 import { TxnChanges, writtenPair, type Put, type TxnChange } from './txn-changes';
 import { checkTxn } from './txn-check';
 
@@ -23,14 +23,21 @@ type Take = (keyValue: KeyValue) => boolean;
 interface Taker {
   readonly take: Take;
   readonly keysOnly: boolean;
+  readonly candidates?: Candidates | undefined;
 }
 
 /** The state that a transaction is evaluated on. Reads fail if it is compacted meanwhile. */
 export interface TxnSource extends KnownRevisions {
   readonly ranges: {
     count(range: KeyRange, revision: Revision): Promise<CountResult>;
-    /** Resolves with false if `take` has stopped the walk. */
-    walk(range: KeyRange, revision: Revision, take: Take, keysOnly?: boolean): Promise<boolean>;
+    /** Resolves with false if `take` has stopped the walk. It may skip all but `candidates`. */
+    walk(
+      range: KeyRange,
+      revision: Revision,
+      take: Take,
+      keysOnly?: boolean,
+      candidates?: Candidates,
+    ): Promise<boolean>;
   };
   /** With `keysOnly`, here and in a walk, a value may be left out. */
   get(key: Uint8Array, revision: Revision, keysOnly?: boolean): Steps<KeyValue | undefined>;
@@ -176,7 +183,7 @@ class Evaluation {
         count += yield* this.#count(
           part,
           revision,
-          isPicking ? { take: pick, keysOnly } : undefined,
+          isPicking ? { take: pick, keysOnly, candidates: candidatesOf(step) } : undefined,
         );
     }
     const picked = { ...picker.finish() };
@@ -205,7 +212,7 @@ class Evaluation {
       return 1;
     }
     const walked = taker && (yield* this.#walk(range, revision, taker));
-    if (walked?.isWhole === true) return walked.count;
+    if (walked?.isWhole === true && taker?.candidates === undefined) return walked.count;
     return (yield* waitFor(() => this.#source.ranges.count(range, revision))).count;
   }
 
@@ -215,7 +222,9 @@ class Evaluation {
       count += 1;
       return taker.take(keyValue);
     };
-    const isWhole = yield* waitFor(() => this.#source.ranges.walk(range, at, take, taker.keysOnly));
+    const { keysOnly, candidates } = taker;
+    const { ranges } = this.#source;
+    const isWhole = yield* waitFor(() => ranges.walk(range, at, take, keysOnly, candidates));
     return { count, isWhole };
   }
 }

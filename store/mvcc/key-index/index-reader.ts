@@ -1,12 +1,13 @@
 /** Tells which keys exist at a revision, and which record holds each. It changes nothing. */
 import { EMPTY_BYTES, keyAfter } from '../../../base/encoding/bytes';
 import { countBelow } from '../../key-range';
-import type { KeyRange, KeyValue, Revision } from '../../kv';
+import type { KeyRange, KeyValue, Revision, Selection } from '../../kv';
 import type { HistoryQueue, RecordName } from './history-queue';
 import { BYTES, CREATE, ENTRY_NUMBERS, ENTRY_WORDS, HISTORY, LEASE, MAIN } from './key-page';
 import { SUB, VERSION, type KeyPage } from './key-page';
 import type { LeaseKeys } from './lease-keys';
 import type { PageList, PagePart } from './page-list';
+import { boundsOf, isEntryWithin, type RevisionBounds } from './revision-bounds';
 
 /** One version of a key. */
 export interface Version extends RecordName {
@@ -22,6 +23,8 @@ export interface VersionLimits {
   readonly limit?: number;
   readonly bytesMax?: number;
   readonly reverse?: boolean;
+  /** Leaves out the current versions beyond these. Versions that have ended are all listed. */
+  readonly bounds?: RevisionBounds | undefined;
 }
 
 /** In place of an ID of the history queue. */
@@ -53,9 +56,14 @@ export class IndexReader {
     return count;
   }
 
+  /** Bounds for {@link versions} that admit the first `count` pairs of a selection; 0: all. */
+  bounds(range: KeyRange, revision: number, selection: Selection, count: number): RevisionBounds {
+    return boundsOf(this.list.partsOf(range), revision, selection, count);
+  }
+
   /** The leading versions of a range at a revision, in key order or its reverse. */
   versions(range: KeyRange, revision: number, limits: VersionLimits = {}): Version[] {
-    const { limit = Infinity, bytesMax = Infinity, reverse = false } = limits;
+    const { limit = Infinity, bytesMax = Infinity, reverse = false, bounds } = limits;
     const versions: Version[] = [];
     let bytes = 0;
     for (const { page, from, to } of this.list.partsOf(range, reverse)) {
@@ -63,7 +71,7 @@ export class IndexReader {
       for (let done = 0; done < to - from; done++) {
         const at = reverse ? to - 1 - done : from + done;
         const id = this.#visible(page, at, revision);
-        if (id === 0) continue;
+        if (id === 0 || (id === CURRENT && bounds && !isEntryWithin(page, at, bounds))) continue;
         const version = this.#version(page, at, id, page.keyAt(at));
         bytes += version.bytes;
         if (versions.push(version) >= limit || bytes >= bytesMax) return versions;

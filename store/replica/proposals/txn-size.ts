@@ -132,11 +132,17 @@ async function excessOf(txn: Txn, state: MeasuredState): Promise<string | undefi
   let readBytes = 0;
   const metered: TxnSource['ranges'] = {
     count: (range, revision) => ranges.count(range, revision),
-    walk: (range, revision, take) =>
-      ranges.walk(range, revision, (keyValue) => {
-        readBytes += pairBytes(keyValue);
-        return readBytes <= readBytesPerTxnMax && take(keyValue);
-      }),
+    walk: (range, revision, take, _keysOnly, candidates) =>
+      ranges.walk(
+        range,
+        revision,
+        (keyValue) => {
+          readBytes += pairBytes(keyValue);
+          return readBytes <= readBytesPerTxnMax && take(keyValue);
+        },
+        false,
+        candidates,
+      ),
   };
   const verdict = await verdictAt(txn, state.revision(), state, heldBytesPerTxnMax, metered);
   if (readBytes > readBytesPerTxnMax) return `it reads more than ${readBytesPerTxnMax} bytes`;

@@ -43,8 +43,8 @@ export class CommandSource implements TxnSource {
     return {
       count: (range, revision) =>
         Promise.resolve({ revision, count: index.count(range, revision) }),
-      walk: (range, revision, take, keysOnly) =>
-        walkRange(source, { range, revision, keysOnly }, (pair) => {
+      walk: (range, revision, take, keysOnly, candidates) =>
+        walkRange(source, { range, revision, keysOnly, candidates }, (pair) => {
           state.readBytes += KEY_WORK_BYTES + pair.value.length;
           return take(pair);
         }),

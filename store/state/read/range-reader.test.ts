@@ -141,3 +141,27 @@ t.test('a transaction that a compaction overtakes is read again, and no other', 
   const old = { ...txn, success: [{ ...read, revision: at(3) }] };
   await t.rejects(store.read(old), { code: 'STORE_COMPACTED' });
 });
+
+t.test('a read by revisions takes only the records and keys that it returns', async (t) => {
+  // Created in an order that is not that of the keys.
+  const puts = times(300, (i) => put(keyOf((i * 7) % 300), 'value'));
+  const { store, bench, costOf } = await counted(puts);
+  const selection = {
+    sortBy: 'createRevision',
+    order: 'descending',
+    maxCreateRevision: at(101),
+  } as const;
+  const trace = { keysScanned: 0 } as NonNullable<RangeRead['trace']>;
+  const list = () => store.ranges.list(ALL, { limit: 3, selection, withCount: true, trace });
+  const { keyValues, more, count } = await list();
+  t.same([keysOf(keyValues), more, count], [[693, 686, 679].map((i) => keyOf(i % 300)), true, 300]);
+  t.same([trace.keysScanned, await costOf(list)], [4, 4]);
+  const step = { range: ALL, revision: at(0), limit: 3, keysOnly: false, countOnly: false };
+  const txn = {
+    compare: [],
+    success: [{ kind: 'range', ...step, selection } as const],
+    failure: [],
+  };
+  const applied = await costOf(() => bench.apply({ kind: 'txn', txn }));
+  t.ok(applied < 10, `a transaction reads ${applied} records`);
+});

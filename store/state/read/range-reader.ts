@@ -8,8 +8,8 @@ import type { CountResult, GetResult, KeyRange, KeyValue, ListResult } from '../
 import type { Revision, Selection } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import type { Traced } from '../../load/request-trace';
-import { checkReadRevision, META_KEYS, pairPicker, picksByValue } from '../../mvcc';
-import type { IndexReader, WantedPairs } from '../../mvcc';
+import { candidatesOf, checkReadRevision, META_KEYS, pairPicker, picksByValue } from '../../mvcc';
+import type { Candidates, IndexReader, WantedPairs } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
 import { walkRange, type Take, type WalkSource } from './range-walk';
 import type { ReadView, ViewSource } from './read-view';
@@ -91,6 +91,7 @@ export class RangeReader {
         range,
         revision,
         reverse,
+        candidates: candidatesOf(wanted),
         keysOnly: !picksByValue(wanted),
         expectedPairs: takesFirst && limit > 0 ? limit + 1 : undefined,
         expectedBytes: takesFirst && !keysOnly ? bytesMax : undefined,
@@ -101,7 +102,8 @@ export class RangeReader {
         return picker.take(keyValue);
       });
       if (read.trace !== undefined) read.trace.keysScanned += count;
-      if (read.withCount === true && !isWhole) count = this.#source.index.count(range, revision);
+      const sawAll = isWhole && walk.candidates === undefined;
+      if (read.withCount === true && !sawAll) count = this.#source.index.count(range, revision);
       const picked = picker.finish();
       const lacksValues = walk.keysOnly && !keysOnly;
       const keyValues = lacksValues
@@ -113,9 +115,19 @@ export class RangeReader {
   }
 
   /** Passes each pair of a range to `take`, and holds none. False if `take` stopped the walk. */
-  walk(range: KeyRange, revision: Revision, take: Take, keysOnly = false): Promise<boolean> {
+  walk(
+    range: KeyRange,
+    revision: Revision,
+    take: Take,
+    keysOnly = false,
+    candidates?: Candidates,
+  ): Promise<boolean> {
     return this.#views.use((view) =>
-      walkRange(this.#source, { range, revision: revisionIn(view, revision), keysOnly }, take),
+      walkRange(
+        this.#source,
+        { range, revision: revisionIn(view, revision), keysOnly, candidates },
+        take,
+      ),
     );
   }
 

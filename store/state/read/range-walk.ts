@@ -1,7 +1,7 @@
 /** The pairs of a range at any revision: the index names their records, a chunk at a time. */
 import { EMPTY_BYTES, keyAfter } from '../../../base/encoding/bytes';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
-import type { IndexReader, Version } from '../../mvcc';
+import type { Candidates, IndexReader, Version } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
 import type { RecordReader } from './record-reader';
 
@@ -21,6 +21,8 @@ export interface Walk {
   /** The pairs may lack their values. */
   readonly keysOnly?: boolean | undefined;
   readonly reverse?: boolean;
+  /** Other pairs may be skipped. */
+  readonly candidates?: Candidates | undefined;
   /** How many pairs and bytes the caller takes at most, as far as it knows. */
   readonly expectedPairs?: number | undefined;
   readonly expectedBytes?: number | undefined;
@@ -31,9 +33,13 @@ export type Take = (keyValue: KeyValue) => boolean;
 
 /** By how much each chunk is longer than the one before, while the caller's needs are unknown. */
 const GROWTH = 8;
+/** Searching the index for candidates takes as long for this many keys as reading one record. */
+const SCANNED_PER_RECORD = 64;
 
 /** Passes each pair to `take`. Returns false if `take` stopped the walk. */
 export async function walkRange(source: WalkSource, walk: Walk, take: Take): Promise<boolean> {
+  const scannedKeys = walk.candidates ? source.index.count(walk.range, walk.revision) : 0;
+  if (scannedKeys > SCANNED_PER_RECORD * source.tuning.rangeChunk.records) await source.pause();
   const chunks = chunksOf(source, walk);
   const { expectedPairs = Infinity, expectedBytes = 0 } = walk;
   let pairs = 0;
@@ -43,7 +49,7 @@ export async function walkRange(source: WalkSource, walk: Walk, take: Take): Pro
     const { value: versions } = chunks.next();
     if (versions === undefined) return Promise.resolve(undefined);
     pairs += versions.length;
-    for (const version of versions) bytes += version.bytes;
+    bytes += bytesOf(versions);
     return pairsOf(source, versions, walk.keysOnly === true);
   };
   try {
@@ -66,15 +72,24 @@ function* chunksOf({ index, tuning }: WalkSource, walk: Walk): Generator<Version
   const limitMax = isStreamed ? Math.min(tuning.streamedRecords, records) : records;
   const bytesMax = keysOnly ? records * bytes : bytes;
   let { range } = walk;
+  const { candidates } = walk;
+  const bounds =
+    candidates && index.bounds(range, revision, candidates.selection, candidates.count);
   let limit = expectedPairs ?? (expectedBytes === undefined ? tuning.lookups.syncRecords : records);
   for (; ; limit *= GROWTH) {
     limit = Math.min(limit, limitMax);
-    const versions = index.versions(range, revision, { limit, bytesMax, reverse });
+    const versions = index.versions(range, revision, { limit, bytesMax, reverse, bounds });
     const last = versions.at(-1);
     if (last === undefined) return;
     yield versions;
+    // Otherwise the rest of the range would be searched twice for a match.
+    if (bounds && versions.length < limit && bytesOf(versions) < bytesMax) return;
     range = reverse ? { ...range, end: last.key } : { ...range, start: keyAfter(last.key) };
   }
+}
+
+function bytesOf(versions: readonly Version[]): number {
+  return versions.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 async function pairsOf(
