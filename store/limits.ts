@@ -40,6 +40,15 @@ export const HIGHEST_LIMITS: RequestLimits = {
   operationsPerTxnMax: 10_000,
 };
 
+/** The compares of all nested transactions together. No entry of the log has room for more. */
+export const COMPARES_IN_ALL_MAX = 256 * 1024;
+
+/**
+ * The messages, or the keys and values, that a member decodes of one request. The largest
+ * transaction has fewer, while two bytes of input can become an object of a hundred.
+ */
+export const REQUEST_ITEMS_MAX = 2.5 * COMPARES_IN_ALL_MAX;
+
 /** A lock's default TTL. A renewal after a third leaves time for a failover in any profile. */
 export const LOCK_TTL_SECONDS = 15;
 

@@ -21,9 +21,14 @@ export interface DecodeOptions {
   readonly sharesBytesIn?: readonly MessageDescriptor[];
   /** How many messages any one message may directly contain. */
   readonly childrenMax?: number;
+  /** How many messages, and how many `bytes` values, the whole input may contain. */
+  readonly itemsMax?: number;
   /** Whether an unknown field in a message of this type is an error. By default it is skipped. */
   readonly rejectsUnknownFields?: (type: MessageDescriptor) => boolean;
 }
+
+/** The cause of a decoding error, if the input has more than `itemsMax` items. */
+export class TooManyItemsError extends RangeError {}
 
 interface OpenMessage {
   readonly type: MessageDescriptor;
@@ -38,6 +43,8 @@ export class CheckedReader extends Reader {
   #current: OpenMessage | undefined;
   #sharedCopy: Uint8Array | undefined;
   #lastTag = 0;
+  #messages = 0;
+  #values = 0;
 
   constructor(bytes: Uint8Array, options: DecodeOptions) {
     super(bytes);
@@ -59,6 +66,7 @@ export class CheckedReader extends Reader {
     if (parent !== undefined && ++parent.children > childrenMax) {
       throw new RangeError(`too many nested messages (the limit is ${childrenMax})`);
     }
+    this.#requireAtMost(++this.#messages);
     this.#current = { type, parent, depth, children: 0 };
   }
 
@@ -72,6 +80,7 @@ export class CheckedReader extends Reader {
   }
 
   override raw(start: number, end: number): Uint8Array {
+    this.#requireAtMost(++this.#values);
     const { copiesBytes, sharesBytesIn } = this.#options;
     if (copiesBytes !== true) return super.raw(start, end);
     const container = this.#current?.parent?.type;
@@ -94,5 +103,11 @@ export class CheckedReader extends Reader {
       throw new RangeError(`unknown field ${number}`);
     }
     return super.skipType(wireType, 0, number);
+  }
+
+  #requireAtMost(items: number): void {
+    const { itemsMax } = this.#options;
+    if (itemsMax === undefined || items <= itemsMax) return;
+    throw new TooManyItemsError(`too many items (the limit is ${itemsMax})`);
   }
 }

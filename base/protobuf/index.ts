@@ -1,5 +1,5 @@
 /** Protobuf messages as plain typed objects, on code that protobufjs generates at build time. */
-export type { DecodeOptions } from './checked-reader';
+export { TooManyItemsError, type DecodeOptions } from './checked-reader';
 export { hasField } from './has-field';
 export * as convert from './conversions';
 export type { FieldDescriptor, MessageDescriptor } from './descriptor';

@@ -177,3 +177,31 @@ t.test("a delete that finds a lock's key gone does not count as the holder's own
   t.strictSame([ended(0), ended(1)], [false, true]);
   t.end();
 });
+
+withStore('a transaction is counted before its items are converted', async (t, store) => {
+  let looks = 0;
+  const item = {
+    kind: 'range',
+    get key() {
+      looks += 1;
+      return 'a';
+    },
+  } as const;
+  const many = <T>(count: number, each: T): T[] => Array<T>(count).fill(each);
+  const nested = (count: number, txn: TxnInput): TxnInput => ({
+    failure: many(count, { kind: 'txn', txn }),
+  });
+  const cyclic = { success: [] as OperationInput[] };
+  cyclic.success.push({ kind: 'txn', txn: cyclic });
+  const cases: readonly (readonly [TxnInput, RegExp])[] = [
+    [{ success: many(1_000_000, item) }, /more than 10000 operations.*got 1000000/],
+    [{ compare: many(1_000_000, { key: 'a', version: 0 }) }, /more than 10000 operations/],
+    [nested(10_000, nested(10_000, { success: [item] })), /20000 operations in all its branches/],
+    [nested(100, { compare: many(10_000, { key: 'a', version: 0 }) }), /262144 compares in all/],
+    [cyclic, /128 levels of nesting/],
+  ];
+  for (const [txn, message] of cases) {
+    await t.rejects(store.txn(txn), { code: 'STORE_TOO_MANY_OPERATIONS', message });
+  }
+  t.equal(looks, 0);
+});

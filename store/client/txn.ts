@@ -12,7 +12,9 @@ import {
 } from '../../base/arguments/check-fields';
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
+import { storeError } from '../errors';
 import type { Compare, Operation, Revision, Selection, Txn, TxnResult } from '../kv';
+import { COMPARES_IN_ALL_MAX, HIGHEST_LIMITS, STORE_LIMITS } from '../limits';
 import { BYTES, toBytes, toDeleteTarget, toTarget, type BytesInput, type Target } from './keys';
 import {
   ID,
@@ -115,13 +117,41 @@ const OPERATION_RULES: Record<Operation['kind'], Record<string, Rule>> = {
 
 /** Throws a `TypeError` that starts with the path of the mistake, such as `txn.success[1]`. */
 export function toTxn(path: string, txn: TxnInput): Txn {
+  return toNestedTxn(path, txn, { operations: 0, compares: 0 }, 0);
+}
+
+/** What has been counted of the whole transaction so far. */
+type Counts = Record<'operations' | 'compares', number>;
+
+/**
+ * Counts before it converts, so that a transaction which no member would take costs no memory. A
+ * member applies its own, lower limits.
+ */
+function toNestedTxn(path: string, txn: TxnInput, counts: Counts, depth: number): Txn {
   const { compare = [], success = [], failure = [] } = checkFields(path, txn, TXN_RULES);
+  const { operationsPerTxnMax } = HIGHEST_LIMITS;
+  counts.operations += success.length + failure.length;
+  counts.compares += compare.length;
+  const longest = Math.max(compare.length, success.length, failure.length);
+  requireAtMost(operationsPerTxnMax, 'operations', longest);
+  requireAtMost(2 * operationsPerTxnMax, 'operations in all its branches', counts.operations);
+  requireAtMost(COMPARES_IN_ALL_MAX, 'compares in all', counts.compares);
+  requireAtMost(STORE_LIMITS.txnDepthMax, 'levels of nesting', depth);
+  const nest: Nest = (own, nested) => toNestedTxn(own, nested, counts, depth + 1);
   // Not `map`, which skips the holes of an array.
   return {
     compare: Array.from(compare, (each, i) => toCompare(`${path}.compare[${i}]`, each)),
-    success: Array.from(success, (each, i) => toOperation(`${path}.success[${i}]`, each)),
-    failure: Array.from(failure, (each, i) => toOperation(`${path}.failure[${i}]`, each)),
+    success: Array.from(success, (each, i) => toOperation(`${path}.success[${i}]`, each, nest)),
+    failure: Array.from(failure, (each, i) => toOperation(`${path}.failure[${i}]`, each, nest)),
   };
+}
+
+type Nest = (path: string, txn: TxnInput) => Txn;
+
+function requireAtMost(limit: number, what: string, count: number): void {
+  if (count <= limit) return;
+  const message = `Transaction has more than ${limit} ${what}, which no member allows: got ${count}`;
+  throw storeError('STORE_TOO_MANY_OPERATIONS', message);
 }
 
 /** Checks and converts one comparison. */
@@ -158,7 +188,7 @@ function comparedField(path: string, fields: Fields): Compare['target'] {
   return field;
 }
 
-function toOperation(path: string, given: OperationInput): Operation {
+function toOperation(path: string, given: OperationInput, nest: Nest): Operation {
   if (!OBJECT.accepts(given)) {
     throw new TypeError(`${path}: expected an operation, but got ${show(given)}`);
   }
@@ -175,7 +205,7 @@ function toOperation(path: string, given: OperationInput): Operation {
     case 'range':
       return toRead(path, withSelection(path, operation));
     case 'txn':
-      return { kind: 'txn', txn: toTxn(`${path}.txn`, operation.txn) };
+      return { kind: 'txn', txn: nest(`${path}.txn`, operation.txn) };
   }
 }
 

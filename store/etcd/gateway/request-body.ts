@@ -1,7 +1,9 @@
 /** Reads the JSON messages of a gateway request, within the limits on size and memory. */
 import { JsonParser, JsonSyntaxError } from '../../../base/encoding/json-parser';
+import { REQUEST_ITEMS_MAX } from '../../limits';
 import { GrpcError, type CallMeter, type WebExchange } from '../grpc';
 import { fromJson, type MessageType } from '../proto';
+import { refusal } from '../refusals';
 import { JsonSplitter } from './json-splitter';
 
 /** The limits of a {@link RequestBody}. */
@@ -88,6 +90,7 @@ export class RequestBody {
   /** `JSON.parse` would round IDs above 2^53, which clients send as numbers. */
   #decode<T extends object>(type: MessageType<T>, text: string): T {
     this.#meter?.received(text.length);
+    if (hasTooManyItems(text)) throw refusal('tooManyOperations');
     try {
       return fromJson(type, new JsonParser(text, { keepsNumberText: true }).parse());
     } catch (error) {
@@ -95,4 +98,10 @@ export class RequestBody {
       throw isMalformed ? new GrpcError('invalidArgument', error.message) : error;
     }
   }
+}
+
+/** Counts brackets without parsing. Keys and values are in base64, which has none. */
+function hasTooManyItems(text: string): boolean {
+  if (text.length <= REQUEST_ITEMS_MAX) return false;
+  return text.matchAll(/[[{]/g).drop(REQUEST_ITEMS_MAX).next().done !== true;
 }

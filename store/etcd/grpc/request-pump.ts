@@ -3,11 +3,16 @@
  * is busy or its responses are congested, which bounds what a caller can make the server buffer.
  */
 import type { Http2Stream, StreamReader } from '../../../base/http';
+import { TooManyItemsError } from '../../../base/protobuf';
+import { storeError } from '../../errors';
+import { REQUEST_ITEMS_MAX } from '../../limits';
 import type { MessageType } from '../proto';
 import type { Receiver } from './implementation';
 import { MessageReader } from './message-frames';
 import type { ServerCall } from './server-call';
 import { GrpcError } from './status';
+
+const DECODING = { itemsMax: REQUEST_ITEMS_MAX };
 
 /** The stream, call and receiver that a pump connects. */
 export interface RequestPumpOptions {
@@ -73,7 +78,7 @@ export class RequestPump implements StreamReader {
   #hold(bytes: number): void {
     // After the call has ended, these bytes might never be released.
     if (this.#isOver) return;
-    this.#options.call.memory.take(bytes);
+    this.#options.call.memory.take(bytes, this.#heldBytes);
     this.#heldBytes += bytes;
   }
 
@@ -89,7 +94,7 @@ export class RequestPump implements StreamReader {
       if (bytes === undefined) break;
       call.received(bytes.length);
       this.#options.onMessage(bytes.length);
-      const taken = this.#try(() => receiver.receive(type.decode(bytes)));
+      const taken = this.#try(() => receiver.receive(type.decode(bytes, DECODING)));
       if (taken === undefined) continue;
       this.#isBusy = true;
       const go = (): void => {
@@ -111,9 +116,7 @@ export class RequestPump implements StreamReader {
     try {
       return run();
     } catch (error) {
-      const isMalformed = error instanceof RangeError;
-      const message = `grpc: error unmarshalling request: ${String(error)}`;
-      this.#fail(isMalformed ? new GrpcError('internal', message) : error);
+      this.#fail(error instanceof RangeError ? decodingError(error) : error);
       return undefined;
     }
   }
@@ -123,4 +126,10 @@ export class RequestPump implements StreamReader {
     this.#waiting = [];
     this.#options.call.end(error);
   }
+}
+
+function decodingError(error: RangeError): Error {
+  return error.cause instanceof TooManyItemsError
+    ? storeError('STORE_TOO_MANY_OPERATIONS', error.message)
+    : new GrpcError('internal', `grpc: error unmarshalling request: ${String(error)}`);
 }

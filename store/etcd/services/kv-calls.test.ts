@@ -1,7 +1,10 @@
 /** Tests `KV.RangeStream` and transactions on a real port. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
+import { MessageBuffer } from '../../../base/protobuf';
 import type { Revision } from '../../kv';
+import { REQUEST_ITEMS_MAX } from '../../limits';
+import { readClientFrame, writeClientMessage } from '../../wire/codec/client-codec';
 import { ALL_KEYS, withEtcd } from '../../test-support/etcd-member';
 import { COMPARE_RESULTS, COMPARE_TARGETS, KV, SORT_ORDERS, SORT_TARGETS, toJson } from '../proto';
 import type { Given, Of, RequestOp } from '../proto';
@@ -98,3 +101,22 @@ t.test(
     await t.rejects(nested(16), /too many operations/);
   },
 );
+
+t.test('decoding stops at more items than any transaction has, in each protocol', async (t) => {
+  const { caller, address } = await withEtcd(t);
+  const compare = Array<object>(REQUEST_ITEMS_MAX + 1).fill({});
+  const details = 'etcdserver: too many operations in txn request';
+  // Each input ends in a fault that only a decoder which goes on would find.
+  const bytes = Buffer.concat([KV.txn.request.encode({ compare }), Buffer.of(0xff)]);
+  const request = Object.assign(Object.create(KV.txn.request) as typeof KV.txn.request, {
+    encode: () => bytes,
+  });
+  await t.rejects(caller.ask({ ...KV.txn, request }, {}), { code: 3, details });
+  const body = JSON.stringify({ compare, success: 1 });
+  const response = await fetch(`http://${address}/v3/kv/txn`, { method: 'POST', body });
+  t.match(await response.json(), { message: details });
+  const keys = Array<Uint8Array>(compare.length).fill(utf8('k'));
+  const frame = new MessageBuffer();
+  writeClientMessage(frame, 1, { kind: 'takeTurn', key: utf8('k'), otherKeys: keys });
+  t.throws(() => readClientFrame(frame.take()), /too many items/);
+});

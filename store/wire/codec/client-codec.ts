@@ -2,6 +2,7 @@
 import { copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import type { DecodeOptions, Given, MessageBuffer } from '../../../base/protobuf';
 import type { KeyRange, Revision } from '../../kv';
+import { REQUEST_ITEMS_MAX } from '../../limits';
 import type { ClientBody, ClientMessage, WireRead } from '../messages';
 import * as proto from './generated/kv-wire';
 import { optionalId } from './member-codec';
@@ -17,7 +18,10 @@ const LATEST: WireRead = {
 };
 
 /** Unknown fields of a selection are rejected: ignoring them would return the wrong pairs. */
-const DECODING: DecodeOptions = { rejectsUnknownFields: (type) => type === proto.Selection };
+const DECODING: DecodeOptions = {
+  rejectsUnknownFields: (type) => type === proto.Selection,
+  itemsMax: REQUEST_ITEMS_MAX,
+};
 
 /** Appends one message to a frame. An invalid one throws a `RangeError` and appends nothing. */
 export function writeClientMessage(
