@@ -4,9 +4,10 @@
  */
 import t from 'tap';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
+import { SeededRandom } from '../../../base/ports/random';
 import type { CommandBody } from '../../command';
 import type { KeyValue } from '../../kv';
-import { changeKey } from '../../mvcc';
+import { changeKey, pairPicker } from '../../mvcc';
 import { DEFAULT_TUNING, tuningWith, type StoreTuning } from '../../tuning';
 import {
   ALL,
@@ -165,3 +166,40 @@ t.test('a read by revisions takes only the records and keys that it returns', as
   const applied = await costOf(() => bench.apply({ kind: 'txn', txn }));
   t.ok(applied < 10, `a transaction reads ${applied} records`);
 });
+
+t.test(
+  'a read by revisions gives what picking from all pairs gives, at any revision',
+  async (t) => {
+    const random = new SeededRandom('by revisions');
+    const someKey = (): string => keyOf(random.below(KEYS));
+    const commands = times(80, () =>
+      random.pick([remove(someKey()), put(someKey(), 'value'), put(someKey(), ''), putAll(3)]),
+    );
+    for (const tuning of [{}, TINY]) {
+      const { store } = await counted(commands, tuning);
+      const some = () => at(1 + random.below(store.revision()));
+      const bound = () => random.pick([at(0), at(0), some()]);
+      const wrong: RangeRead[] = [];
+      for (let i = 0; i < 300; i++) {
+        const order = random.pick([undefined, 'ascending', 'descending'] as const);
+        const selection = {
+          sortBy: random.pick(['createRevision', 'modRevision', 'key', 'version'] as const),
+          ...(order && { order }),
+          minCreateRevision: bound(),
+          maxCreateRevision: bound(),
+          minModRevision: bound(),
+          maxModRevision: bound(),
+        };
+        const read = { revision: bound(), limit: random.below(4), selection, withCount: true };
+        const all = (await store.ranges.list(ALL, { revision: read.revision })).keyValues;
+        const picker = pairPicker(read);
+        all.every((pair) => picker.take(pair));
+        const { keyValues, more, count } = await store.ranges.list(ALL, read);
+        const expected = picker.finish();
+        const isSame = keysOf(keyValues).join() === keysOf(expected.keyValues).join();
+        if (!isSame || more !== expected.more || count !== all.length) wrong.push(read);
+      }
+      t.same(wrong, []);
+    }
+  },
+);
