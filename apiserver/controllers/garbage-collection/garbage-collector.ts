@@ -114,7 +114,7 @@ export class GarbageCollector implements Controller, Observer {
       }
     };
     // The nodes of this resource do not change meanwhile, because its informer waits.
-    return flow.each([...this.#graph.nodes()], visit, signal);
+    return flow.each(this.#graph.nodesAround(listed), visit, signal);
   }
 
   #forget({ uid = '', namespace = '', resourceVersion }: ObjectMeta): void {

@@ -48,13 +48,17 @@ export function waitsFor(
 export class OwnerGraph {
   readonly #nodes = new Map<string, GraphNode>();
   readonly #owners = new Map<string, Owner>();
+  /** The nodes by each of their `termsOf`. */
+  readonly #byTerm = new Map<string, Set<GraphNode>>();
 
   node(uid: string): GraphNode | undefined {
     return this.#nodes.get(uid);
   }
 
-  nodes(): IterableIterator<GraphNode> {
-    return this.#nodes.values();
+  /** The nodes of a resource, and those with an owner of its kind. */
+  nodesAround({ keySegment, kind }: Pick<ResourceDefinition, 'keySegment' | 'kind'>): GraphNode[] {
+    const own = this.#byTerm.get(resourceTerm(keySegment)) ?? [];
+    return [...new Set([...own, ...(this.#byTerm.get(ownerTerm(kind)) ?? [])])];
   }
 
   /** The objects that reference this uid as an owner. */
@@ -72,17 +76,26 @@ export class OwnerGraph {
     for (const { uid } of node.owners) this.#ownerOf(uid).dependents.add(node);
     this.remove(node.uid);
     const isWaiting = GARBAGE_COLLECTION_FINALIZERS.some((each) => waitsFor(node.metadata, each));
-    if (node.owners.length > 0 || isWaiting) this.#nodes.set(node.uid, node);
+    if (node.owners.length === 0 && !isWaiting) return previous;
+    this.#nodes.set(node.uid, node);
+    for (const term of termsOf(node))
+      this.#byTerm.getOrInsertComputed(term, () => new Set()).add(node);
     return previous;
   }
 
   /** Forgets an object; its dependents stay. */
   remove(uid: string): GraphNode | undefined {
     const node = this.#nodes.get(uid);
+    if (node === undefined) return undefined;
     this.#nodes.delete(uid);
-    for (const { uid: ownerUid } of node?.owners ?? []) {
+    for (const term of termsOf(node)) {
+      const nodes = this.#byTerm.get(term);
+      nodes?.delete(node);
+      if (nodes?.size === 0) this.#byTerm.delete(term);
+    }
+    for (const { uid: ownerUid } of node.owners) {
       const owner = this.#owners.get(ownerUid);
-      owner?.dependents.delete(node as GraphNode);
+      owner?.dependents.delete(node);
       if (owner?.dependents.size === 0) this.#owners.delete(ownerUid);
     }
     return node;
@@ -140,6 +153,18 @@ export class OwnerGraph {
     this.#owners.set(uid, owner);
     return owner;
   }
+}
+
+function termsOf({ resource, owners }: GraphNode): readonly string[] {
+  return [resourceTerm(resource.keySegment), ...owners.map(({ kind }) => ownerTerm(kind))];
+}
+
+function resourceTerm(keySegment: string): string {
+  return `resource ${keySegment}`;
+}
+
+function ownerTerm(kind: string): string {
+  return `owner ${kind}`;
 }
 
 /** A key for how a reference names its owner. With a valid uid, it may still lead nowhere. */

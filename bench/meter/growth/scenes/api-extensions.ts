@@ -2,6 +2,7 @@
 import { constant, freshName, linear, type Job, type Scene } from '../scene';
 import type { Api } from '../subjects/api';
 import {
+  CONFIG_MAPS,
   customPath,
   define,
   DEFINITIONS,
@@ -85,6 +86,17 @@ export const API_EXTENSION_SCENES: readonly Scene<Api>[] = [
         await api.remove(`${NAMESPACES}/extra`);
       }),
     },
+  },
+  {
+    things: 'owned objects',
+    size: 530,
+    setUp: (api) => addDefinition(api, 0),
+    add: (api, index) => {
+      // An owner of an unknown kind is never found to be absent.
+      const ownerReferences = [{ ...typeOf('owners', 'example.com'), name: 'owner', uid: 'owner' }];
+      return api.create(CONFIG_MAPS, `n${index}`, {}, { ownerReferences });
+    },
+    jobs: { 'change a CRD': constant(changeDefinition) },
   },
   objectScene(
     { things: 'webhooks', size: 70, jobs: OTHER_WRITE },
