@@ -6,6 +6,8 @@ import { ResourceTable } from '../../controllers';
 import type { ResourceDefinition } from '../../registry';
 import { startTestApi } from '../../test-support/test-api';
 import { widgetDefinition } from '../schema/test-support/definitions';
+import type { ServedCustomResource } from './custom-resources';
+import { customDocuments } from './openapi-documents';
 import { metricsPruner } from './prune-metrics';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -72,5 +74,19 @@ t.test('without a scrape, metrics are pruned once in many changes', (t) => {
   metrics.expose();
   metrics.expose();
   t.equal(prunes().length, 1, 'and before the first scrape after a change');
+  t.end();
+});
+
+t.test('only the OpenAPI document of a changed CRD is replaced', (t) => {
+  const documentsOf = customDocuments({ kubernetesVersion: '1.36', schemas: () => ({}) });
+  const servedAt = (version: string, resourceVersion: string): ServedCustomResource =>
+    ({
+      resource: { definition: { uid: version, resourceVersion } },
+      version: { definition: versionOf('a', version) },
+    }) as unknown as ServedCustomResource;
+  const before = documentsOf([servedAt('v1', '1'), servedAt('v2', '2')]);
+  const after = documentsOf([servedAt('v1', '1'), servedAt('v2', '3')]);
+  t.equal(after[0], before[0]);
+  t.not(after[1]?.hash, before[1]?.hash);
   t.end();
 });

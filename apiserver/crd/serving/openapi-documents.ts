@@ -20,13 +20,24 @@ export interface SharedSchemas {
   readonly schemas: () => JsonObject;
 }
 
-/** The documents of all served group versions. */
+/**
+ * Returns a function that lists the documents of all served group versions. A document whose CRDs
+ * have not changed since the last call stays the same object, and so keeps its encodings.
+ */
 export function customDocuments(
-  served: readonly ServedCustomResource[],
   shared: SharedSchemas,
-): readonly CustomOpenapiDocument[] {
-  const byPath = Map.groupBy(served, ({ version }) => openapiPathOf(version.definition));
-  return [...byPath].map(([path, members]) => documentOf(path, members, shared));
+): (served: readonly ServedCustomResource[]) => readonly CustomOpenapiDocument[] {
+  let known = new Map<string, CustomOpenapiDocument>();
+  return (served) => {
+    const byPath = Map.groupBy(served, ({ version }) => openapiPathOf(version.definition));
+    const documents = [...byPath].map(([path, members]) => {
+      const document = documentOf(path, members, shared);
+      const before = known.get(path);
+      return before?.hash === document.hash ? before : document;
+    });
+    known = new Map(documents.map((each) => [each.path, each]));
+    return documents;
+  };
 }
 
 function documentOf(

@@ -46,6 +46,7 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
   const { definitions, storages, types, forStores, resources } = parts;
   const builtin = new Set(definitions.map(apiVersionOf));
   const shared = { kubernetesVersion: types.kubernetesVersion, schemas: sharedSchemas(parts) };
+  const documentsOf = customDocuments(shared);
   const served = (): readonly ResourceDefinition[] => resources.served();
   const pruneMetrics = metricsPruner(parts.metrics, served);
   const custom: CustomResources = new CustomResources({
@@ -69,7 +70,7 @@ export function customResourcesOf(parts: Surroundings): CustomResources {
     changed: (name, versions) => {
       resources.replace(name, versions);
       parts.discovery.replaceResources(served);
-      parts.openapi.replaceCustom(() => customDocuments(custom.select(served()), shared));
+      parts.openapi.replaceCustom(() => documentsOf(custom.select(served())));
       pruneMetrics();
     },
   });

@@ -62,6 +62,7 @@ class OpenapiV2 {
   readonly #builtin = new Map<MediaType, { readonly bytes: Buffer; readonly crc: number }>();
   /** Caches the protobuf encoding, which kubectl requests. */
   readonly #encoded = new WeakMap<CustomOpenapiDocument, Uint8Array>();
+  readonly #parts = new WeakMap<CustomOpenapiDocument, EncodedPart>();
 
   constructor({ readApiFile }: OpenapiV2Options) {
     this.#readApiFile = readApiFile;
@@ -78,7 +79,7 @@ class OpenapiV2 {
     const encoded: Uint8Array[] = [];
     for (const document of custom) {
       if (mediaType === protobufType) encoded.push(yield* this.#encode(document));
-      else parts.push(encodedPart(document.readV2()));
+      else parts.push(this.#parts.getOrInsertComputed(document, encodedPart));
       yield;
     }
     // Concatenating protobuf messages merges them.
@@ -135,7 +136,8 @@ function joinJson(builtin: Buffer, parts: readonly EncodedPart[]): Buffer {
   ]);
 }
 
-function encodedPart({ paths, definitions }: OpenapiV2Part): EncodedPart {
+function encodedPart(document: CustomOpenapiDocument): EncodedPart {
+  const { paths, definitions } = document.readV2();
   return { paths: membersOf(paths), definitions: membersOf(definitions) };
 }
 
