@@ -25,9 +25,9 @@ export interface GrowthOptions {
   readonly deadlineMs: number;
 }
 
-/** Each job's readings by rising size, and what a job with too few is called. */
+/** A job's readings by rising size, and its verdict if they are too few. */
 interface Outcome {
-  readonly readings: ReadonlyMap<string, readonly Reading[]>;
+  readonly readings: readonly Reading[];
   readonly ending: 'unfinished' | 'failed';
 }
 
@@ -36,6 +36,7 @@ interface Outcome {
  * the usual one did, which hides growth. A trial passes these flags on to its servers.
  */
 const STEADY_CODE = ['--disable-optimizing-compilers', '--always-sparkplug'];
+const SIZES = 3;
 const COLUMNS = ['CPU ms, N', '10 N', 'factor', 'MiB, N', '10 N', 'factor', 'verdict'];
 
 /** Prints one table. Returns the exit code, which a gap does not affect. */
@@ -53,13 +54,9 @@ export async function benchGrowth(
       if (selected.length === 0) continue;
       for (const { name, command } of builds) {
         const order = { part, index, command, jobs: selected.map(([title]) => title) };
-        const { readings, ending } = await runOrder(
-          order,
-          isOptimized ? [] : STEADY_CODE,
-          deadlineMs,
-        );
+        const outcomes = await runOrder(order, isOptimized ? [] : STEADY_CODE, deadlineMs);
         for (const [title, { needs }] of selected) {
-          const cells = cellsOf(needs, readings.get(title) ?? [], ending);
+          const cells = cellsOf(needs, outcomes.get(title) as Outcome);
           printCells([part, `${formatValue(size)} ${things}`, title, name, needs, ...cells]);
           if (cells.at(-1) === 'failed') exitCode = 1;
         }
@@ -69,24 +66,38 @@ export async function benchGrowth(
   return exitCode;
 }
 
-async function runOrder(order: Order, execArgv: string[], deadlineMs: number): Promise<Outcome> {
+/** If one job ends the trial, the others that it has cut short run again without it. */
+async function runOrder(
+  order: Order,
+  execArgv: string[],
+  deadlineMs: number,
+): Promise<ReadonlyMap<string, Outcome>> {
   const child = fork(builtPath('bench/meter/growth/entry.ts'), [JSON.stringify(order)], {
     execArgv,
   });
   // Its servers and directories end with it.
   const deadline = setTimeout(() => child.kill('SIGKILL'), deadlineMs);
-  const readings = new Map<string, Reading[]>();
+  const reports: Report[] = [];
   child.on('message', (report: Report) => {
     deadline.refresh();
-    if (report.job === undefined) return;
-    readings.set(report.job, [...(readings.get(report.job) ?? []), report]);
+    reports.push(report);
   });
   await once(child, 'close');
   clearTimeout(deadline);
-  return { readings, ending: child.killed ? 'unfinished' : 'failed' };
+  const ending = child.killed ? 'unfinished' : 'failed';
+  const readingsOf = (job: string): Reading[] =>
+    reports.flatMap((report) => (report.job === job ? [report] : []));
+  const outcomes = new Map(
+    order.jobs.map((job) => [job, { readings: readingsOf(job), ending } as const]),
+  );
+  // Undefined if it ended while the scene grew.
+  const culprit = order.jobs[reports.toReversed().findIndex(({ job }) => job === undefined)];
+  const jobs = order.jobs.filter((job) => job !== culprit && readingsOf(job).length < SIZES);
+  if (culprit === undefined || jobs.length === 0) return outcomes;
+  return new Map([...outcomes, ...(await runOrder({ ...order, jobs }, execArgv, deadlineMs))]);
 }
 
-function cellsOf(needs: number, readings: readonly Reading[], ending: string): string[] {
+function cellsOf(needs: number, { readings, ending }: Outcome): string[] {
   const [least, usual, large] = readings;
   const factors = least && usual && large && factorsOf(needs, least, usual, large);
   const ms = ({ cpuSeconds }: Reading): string =>
