@@ -43,6 +43,8 @@ export function writesFor(subject: Subject, dimension: Dimension): readonly Writ
   return WRITES.filter((write) => {
     if (write.isBuiltinOnly && subject.isCustom) return false;
     if ((write.method === 'POST' ? subject.createPath : subject.stored) === undefined) return false;
+    if (write.name.startsWith('$') && !isJsonArray(dimension.grow(1))) return false;
+    if (write.name.startsWith('apply') && dimension.path[1] === 'managedFields') return false;
     try {
       write.body(subject.object, dimension, dimension.grow(1));
       return true;

@@ -147,6 +147,12 @@ const openGrowths: Growths = {
   'many fields': unknownFields,
   'many objects': (count) => ({ list: times(count, () => ({})) }),
   nesting: (count) => nested(count, {}, (inner) => ({ a: inner })),
+  'nesting around many items': (count) =>
+    nested(
+      900,
+      times(count, () => 0),
+      (inner) => ({ a: inner }),
+    ),
   'nesting around many fields': (count) =>
     nested(400, unknownFields(count), (inner) => ({ a: inner })),
 };

@@ -134,7 +134,7 @@ export class SmallServer implements Server {
     const isDryRun = subject.stored === undefined;
     const request = {
       method,
-      path: `${path}${method === 'POST' ? '' : part}?fieldManager=grown${isDryRun ? '&dryRun=All' : ''}`,
+      path: `${path}${method === 'POST' ? '' : part}?fieldManager=grown&pretty=true${isDryRun ? '&dryRun=All' : ''}`,
       headers: { 'content-type': contentType },
       body: '',
       bytes: write.body(object, dimension, value),

@@ -59,7 +59,7 @@ function dimensionsFor(object: JsonObject, custom?: StructuralSchema): readonly 
     $ref: types.schemaName({ group, version, kind: textAt(object, 'kind') }) ?? '',
   };
   return [...dimensionsOf(custom ?? builtin, object), ...managerDimensions(apiVersion)].filter(
-    ({ path: [field] }) => field !== undefined && field !== 'kind' && field !== 'apiVersion',
+    ({ path: [field] }) => field !== 'kind' && field !== 'apiVersion',
   );
 }
 
