@@ -264,6 +264,35 @@ t.test("the conversions to managers' versions are limited", async (t) => {
   t.match((await api.apply(`${WIDGETS}/a`, 'm', applied)).json, refusal);
 });
 
+t.test('indentation and table cells do not multiply an object', async (t) => {
+  const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  const column = (index: number): object => ({
+    name: `c${index}`,
+    type: 'string',
+    jsonPath: '.spec.open.text',
+  });
+  const api = await startWith(t, {
+    ...versionWith({ open }),
+    additionalPrinterColumns: times(20, column),
+  });
+  const deep = (count: number): object =>
+    times(900, () => 0).reduce<object>(
+      (inner) => [inner],
+      times(count, () => 0),
+    );
+  const lines = async (name: string, fields: object): Promise<number> =>
+    (await api.post(`${WIDGETS}?pretty=true`, widget(name, { open: fields }))).text.split('\n')
+      .length;
+  t.ok((await lines('a', { deep: deep(1000), text: 'x'.repeat(1_000_000) })) > 1000);
+  t.equal(await lines('b', { deep: deep(10_000) }), 2);
+  t.match((await api.get(`${WIDGETS}?pretty=true`)).json.items, { length: 2 });
+
+  const { text } = await api.get(`${WIDGETS}/a`, {
+    accept: 'application/json;as=Table;v=v1;g=meta.k8s.io',
+  });
+  t.match(text.replaceAll(/x{9,}/g, 'x'), `"cells":["a",${'"x",'.repeat(17)}null,null,null]`);
+});
+
 t.test("the values of a webhook's response are limited by the size of the request", (t) => {
   const body = Buffer.from(JSON.stringify({ list: times(OBJECT_VALUES_MAX, () => 0) }));
   const response = { status: 200, headers: {}, body };

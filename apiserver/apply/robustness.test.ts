@@ -4,6 +4,7 @@ import t from 'tap';
 import { sameJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
+import { operandOf } from './field-set';
 import { Story } from './test-support/story';
 
 const name = fc.constantFrom(
@@ -73,4 +74,20 @@ t.test('writes succeed and lose no data, whatever managedFields contains (K54)',
     { numRuns: 3_000 },
   );
   t.ok(read > 500, `${String(read)} lists were read`);
+});
+
+t.test('many managers are compared with a change without listing its fields for each', (t) => {
+  let listings = 0;
+  const ownKeys = (target: JsonObject): string[] => {
+    listings++;
+    return Object.keys(target);
+  };
+  const changed = operandOf({ 'f:data': new Proxy({ 'f:a': {}, 'f:b': {} }, { ownKeys }) });
+  for (let manager = 0; manager < 10; manager++) {
+    const fields = { 'f:data': { '.': {}, 'f:a': {}, 'f:c': {} } };
+    t.strictSame(changed.takenFrom(fields), { 'f:data': { '.': {}, 'f:c': {} } });
+    t.strictSame(changed.sharedWith(fields), { 'f:data': { 'f:a': {} } });
+  }
+  t.equal(listings, 1);
+  t.end();
 });

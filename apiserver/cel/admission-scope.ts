@@ -20,7 +20,7 @@ const timestamp = typeNamed('timestamp');
 /** An object of Kubernetes with these string fields and others. */
 function object(name: string, texts: string, others: Readonly<Record<string, Type>> = {}): Type {
   const fields = texts.match(/\w+/g)?.map((field) => [field, string] as const) ?? [];
-  return objectType(`kubernetes.${name}`, [...fields, ...Object.entries(others)]);
+  return objectType(`kubernetes.${name}`, new Map([...fields, ...Object.entries(others)]));
 }
 
 export const USER_INFO = object('UserInfo', 'username uid', {

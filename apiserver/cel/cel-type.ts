@@ -28,9 +28,9 @@ export const dyn = typeNamed('dyn');
 /** The type of a part with an error. It fits everything, so that one mistake is reported once. */
 export const errorType = typeNamed('!error!');
 
-/** Builds an object type from its full name and its fields. */
-export function objectType(id: string, fields: Iterable<readonly [string, Type]>): Type {
-  return { name: 'object', of: [], id, fields: new Map(fields) };
+/** Builds an object type from its full name and its fields, which it does not copy. */
+export function objectType(id: string, fields: ReadonlyMap<string, Type>): Type {
+  return { name: 'object', of: [], id, fields };
 }
 
 /** Whether two types are exactly the same. */

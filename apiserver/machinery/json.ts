@@ -64,11 +64,23 @@ export function parseTrustedJson(bytes: Uint8Array): Json {
   return longDigits.test(text) ? new JsonParser(text).parse() : (JSON.parse(text) as Json);
 }
 
+/** Indentation grows with depth times length, so a value of 1 MiB could need gigabytes of it. */
+const INDENTATION_MAX = 16 * 1024 * 1024;
+
 /** The text of a value; big numbers keep their digits. `indent` 2 is `pretty=true`. */
 export function stringifyJson(value: Json, indent = 0): string {
+  if (indent > 0 && indent * depthsOf(value, 0) > INDENTATION_MAX) return stringifyJson(value);
   const text = JSON.stringify(value, undefined, indent);
   // The marker may also be a client's own string, in which case the exact path is merely slower.
   return text.includes(bigNumberMark) ? exactText(value, indent, '\n') : text;
+}
+
+/** The sum of the depths of a value and all that is in it. */
+function depthsOf(value: Json | undefined, depth: number): number {
+  if (!isJsonArray(value) && !isJsonObject(value)) return depth;
+  let sum = depth;
+  for (const inner of Object.values(value)) sum += depthsOf(inner, depth + 1);
+  return sum;
 }
 
 /** As `JSON.stringify`, with the digits of big numbers. */

@@ -7,6 +7,7 @@ import {
   type JsonObject,
   type KubernetesObject,
 } from '../../machinery/object';
+import { checkObjectSize } from '../../machinery/size-budget';
 import { internalError } from '../../machinery/status';
 import { goJsonType } from '../../webhook';
 import type { AdmissionParts } from '../parts';
@@ -82,6 +83,7 @@ export class AdmissionRequest {
       if ((value[field] ?? before?.[field]) === before?.[field]) continue;
       throw internalError(`the patch changed the ${field} of the object`);
     }
+    checkObjectSize(value, before);
     const object =
       this.attributes.versions?.decode(value, kind, mode) ?? (value as KubernetesObject);
     if (sameJson(this.#marshal(object, kind), before)) return false;

@@ -156,6 +156,17 @@ t.test('an API server with webhooks', async (t) => {
     t.match((await api.post(CONFIG_MAPS, body)).json.message, /exceeds the limit of 10485760/);
     server.handle('/big', adding('/data', { a: 'x'.repeat(1_100_000) }));
     t.equal((await api.post(CONFIG_MAPS, body)).status, 422);
+    const zeros = (length: number): number[] => Array.from({ length }, () => 0);
+    server.handle('/big', adding('/list', zeros(800_000)));
+    t.match(
+      (await api.post(CONFIG_MAPS, body)).json.message,
+      /exceeded the limit of 800000 values/,
+    );
+    server.handle('/big', adding('/list', zeros(799_995)));
+    t.match((await api.post(CONFIG_MAPS, { ...body, data: { a: 'b' } })).json, {
+      code: 413,
+      message: /800000 values/,
+    });
     t.equal((await api.get(`${CONFIG_MAPS}/big`)).status, 404);
   });
 

@@ -64,14 +64,11 @@ function scopeOf(
   // Kubernetes leaves `authorizer.requestResource` undeclared here.
   scope.set('authorizer', typeNamed('Authorizer'));
   const variables = new Map<string, Type>();
-  const declareVariables = (): unknown =>
-    scope.set('variables', objectType('kubernetes.variables', variables));
-  declareVariables();
+  scope.set('variables', objectType('kubernetes.variables', variables));
   for (const variable of objectsAt(spec, 'variables')) {
     const result = compileExpression(textAt(variable, 'expression'), scope, 'unchanged', options);
     const type = result instanceof ExpressionError ? dyn : variableType(result.type);
     variables.set(textAt(variable, 'name'), type);
-    declareVariables();
   }
   return scope;
 }

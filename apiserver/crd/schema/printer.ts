@@ -1,6 +1,7 @@
 /** The table of a custom resource (K36): its name, then the columns its definition has. */
 import { stringifyJson } from '../../machinery/json';
 import { JsonNumber, type Json } from '../../machinery/object';
+import { OBJECT_TEXT_MAX } from '../../machinery/size-budget';
 import {
   AGE_DESCRIPTION,
   NAME_DESCRIPTION,
@@ -40,10 +41,16 @@ export function customPrinter(columns: readonly PrinterColumn[]): TablePrinter {
   }
   return {
     columns: [nameColumn, ...readable.map(({ column }) => tableColumn(column))],
-    cells: (object, nowMs): TableCells => [
-      object.metadata.name ?? '',
-      ...readable.map(({ column, path }) => cellOf(column.type, path(object)[0], nowMs)),
-    ],
+    cells(object, nowMs): TableCells {
+      // Thousands of columns can each show the whole object.
+      let length = 0;
+      const cells = readable.map(({ column, path }) => {
+        const cell = length > OBJECT_TEXT_MAX ? null : cellOf(column.type, path(object)[0], nowMs);
+        if (typeof cell === 'string') length += cell.length;
+        return cell;
+      });
+      return [object.metadata.name ?? '', ...cells];
+    },
   };
 }
 
