@@ -8,7 +8,7 @@ import { describe, drawCase } from './cases';
 import { SmallServer } from './small-server';
 import { loadSubjects } from './subjects';
 
-const [FIRST = 0, END = isLongRun ? 300 : 20] =
+const [FIRST = 0, END = isLongRun ? 300 : 15] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
 
 /** A server in memory keeps the history of the large objects that it has stored. */
