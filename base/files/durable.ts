@@ -166,7 +166,7 @@ function lacksParent(path: string, error: unknown): boolean {
 }
 
 /** `file.sync()`, which throws under Yarn Plug'n'Play because that replaces `FileHandle`. */
-function syncFile(file: FileHandle): Promise<void> {
+export function syncFile(file: FileHandle): Promise<void> {
   return promisify(fs.fsync)(file.fd);
 }
 

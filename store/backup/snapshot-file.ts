@@ -21,7 +21,8 @@ import { basename, dirname, join } from 'node:path';
 import { equalBytes, utf8 } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { CommandError } from '../../base/failure';
-import { replaceFile } from '../../base/files/durable';
+import { replaceFile, syncFile } from '../../base/files/durable';
+import { pacedWriteback } from '../../base/files/writeback';
 import { isStoreError } from '../errors';
 import { isLegacySnapshot } from '../legacy';
 import { backupCheckOf, type BackupCheck } from './backup-check';
@@ -88,9 +89,11 @@ export function writeBackup(
   const partial = partialPath(path);
   return replaceFile(path, partial, async (file) => {
     await removeAbandonedPartials(path, (await stat(partial)).mtimeMs);
+    const written = pacedWriteback(() => syncFile(file));
     let bytes = 0;
     for await (const piece of content) {
       await file.writeFile(piece);
+      await written(piece.length);
       bytes += piece.length;
     }
     await beforeReplace?.(partial);

@@ -83,3 +83,15 @@ t.test('a close while the file is being created leaves nothing', async (t) => {
   await t.rejects(file.readAt(0, 1), /before it is closed/);
   await t.rejects(spool.finish(), /has ended/);
 });
+
+t.test('the file reaches the disk, and is freed, in parts of 16 MiB', async (t) => {
+  const calls: string[] = [];
+  const { disk } = diskOf(t, (file) => {
+    file.sync = async () => void calls.push(`sync ${(await file.size()) / MIB}`);
+    file.truncate = (length) => Promise.resolve(void calls.push(`truncate ${length / MIB}`));
+  });
+  const spool = await filled(t, disk, 16 + 40);
+  t.equal(await intactCount(spool), 56);
+  await spool.close();
+  t.strictSame(calls, ['sync 16', 'sync 32', 'truncate 24', 'truncate 8']);
+});

@@ -4,6 +4,7 @@ import { assert } from '../../../base/assert';
 import { Serial } from '../../../base/async/serial';
 import { copyBytes } from '../../../base/encoding/bytes';
 import { CommandError } from '../../../base/failure';
+import { pacedWriteback, WRITEBACK_BYTES } from '../../../base/files/writeback';
 import type { Disk, DiskFile } from '../../../base/ports/disk';
 
 /** Where the temporary file goes. */
@@ -27,6 +28,7 @@ export class Spool {
   readonly #serial = new Serial();
   /** What precedes the file. */
   readonly #first: Uint8Array[] = [];
+  readonly #written = pacedWriteback(() => this.#opened().sync());
   #bytes = 0;
   #file: DiskFile | undefined;
   #fileBytes = 0;
@@ -64,12 +66,11 @@ export class Spool {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#first.length = 0;
-    const idle = this.#serial.idle().catch(() => undefined);
     // A write may be about to create the file.
-    if (this.#file === undefined) await idle;
+    await this.#serial.idle().catch(() => undefined);
     const file = this.#file;
     this.#file = undefined;
-    await Promise.all([file?.close(), idle]);
+    if (file !== undefined) await shrink(file).finally(() => file.close());
   }
 
   async *#pieces(): AsyncGenerator<Uint8Array> {
@@ -107,10 +108,18 @@ export class Spool {
       await this.#disk.remove(name);
     }
     await this.#opened().writeAt(start, bytes);
+    await this.#written(bytes.length);
   }
 
   #opened(): DiskFile {
     if (this.#file === undefined || this.#isClosed) throw new Error('the download has ended');
     return this.#file;
+  }
+}
+
+/** A file system that discards freed blocks would hold other syncs while it frees all at once. */
+async function shrink(file: DiskFile): Promise<void> {
+  for (let bytes = await file.size(); bytes > WRITEBACK_BYTES; bytes -= WRITEBACK_BYTES) {
+    await file.truncate(bytes - WRITEBACK_BYTES);
   }
 }
