@@ -2,7 +2,7 @@
  * Stateless validation of transactions: sizes, and that no key changes twice (S21, S25). It runs
  * before a command is proposed, and again at apply (S20).
  */
-import { bytesId } from '../../base/encoding/bytes';
+import { BytesMap } from '../../base/encoding/bytes-map';
 import { isHexId, NO_ID } from '../../base/encoding/hex-id';
 import { storeError, type StoreError } from '../errors';
 import { asRange, countBelow, isEmptyRange, overlapping, type RangeOrKey } from '../key-range';
@@ -131,7 +131,7 @@ function checkCompares(txn: Txn): StoreError | undefined {
 
 /** Keys that a branch changes. The lists of ranges are disjoint and in key order. */
 class ChangeSet {
-  readonly #putIds = new Set<string>();
+  readonly #putKeys = new BytesMap<true>();
   /** Only a delete or a nested transaction needs the puts in order, so they wait here. */
   readonly #unsortedPuts: Uint8Array[] = [];
   readonly #sortedPuts: KeyRange[] = [];
@@ -139,8 +139,7 @@ class ChangeSet {
 
   /** Returns false if that is a key's second change. */
   put(key: Uint8Array): boolean {
-    const { size } = this.#putIds;
-    if (this.#putIds.add(bytesId(key)).size === size) return false;
+    if (this.#putKeys.set(key, true)) return false;
     this.#unsortedPuts.push(key);
     return this.#deletes.length === 0 || !hasAny(this.#deletes, asRange({ key }));
   }

@@ -1,21 +1,21 @@
 /** An iterator of the base engine, with the overlay's changes merged in. */
 import { compareBytes, copyBytes } from '../../../base/encoding/bytes';
+import type { Change } from '../change-batch';
 import type { EngineEntry, EngineIterator } from '../engine';
-import type { Version } from './layer';
 
 /** Merges two sorted sequences. For a key in both, the change wins. */
 export class MergedIterator implements EngineIterator {
   readonly #base: EngineIterator;
   /** In descending order: the next one is the last. */
-  readonly #changes: Version[];
+  readonly #changes: Change[];
   #chunk: readonly EngineEntry[] = [];
   #at = 0;
   #isBaseAtEnd = false;
 
   /** `changes` has at most one change per key, all within the range of `base`. */
-  constructor(base: EngineIterator, changes: readonly Version[]) {
+  constructor(base: EngineIterator, changes: readonly Change[]) {
     this.#base = base;
-    this.#changes = changes.toSorted((a, b) => (a.id < b.id ? 1 : -1));
+    this.#changes = changes.toSorted((a, b) => compareBytes(b.key, a.key));
   }
 
   async next(count: number): Promise<readonly EngineEntry[]> {
@@ -57,6 +57,6 @@ export class MergedIterator implements EngineIterator {
   }
 }
 
-function precedes(entry: EngineEntry, change: Version): boolean {
+function precedes(entry: EngineEntry, change: Change): boolean {
   return compareBytes(entry.key, change.key) < 0;
 }

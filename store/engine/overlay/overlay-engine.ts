@@ -13,7 +13,8 @@
  * WAL keeps them, and the member can still apply its alarm (S7).
  */
 import { assert } from '../../../base/assert';
-import { bytesId, copyBytes } from '../../../base/encoding/bytes';
+import { copyBytes } from '../../../base/encoding/bytes';
+import { BytesMap } from '../../../base/encoding/bytes-map';
 import { mark } from '../../../base/mark';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../../base/ports/fault-point';
@@ -133,8 +134,9 @@ export class OverlayEngine implements KvEngine {
     const iterator = this.base.iterate(range, { snapshot: base?.snapshot });
     const oldestFirst = layers.toReversed().flatMap((layer) => layer.findAll(range, sequence));
     if (oldestFirst.length === 0) return iterator;
-    const newest = new Map(oldestFirst.map((change) => [change.id, change]));
-    return new MergedIterator(iterator, [...newest.values()]);
+    const newest = new BytesMap<Change>();
+    for (const change of oldestFirst) newest.set(change.key, change);
+    return new MergedIterator(iterator, newest.values());
   }
 
   batch(): EngineBatch {
@@ -306,9 +308,8 @@ function isSmall({ changes, bytes }: Changes, limits: StoreTuning['overlay']): b
 }
 
 function findChange({ layers, sequence }: Moment, key: Uint8Array): Change | undefined {
-  let id: string | undefined;
   for (const layer of layers) {
-    const change = layer.isEmpty ? undefined : layer.find((id ??= bytesId(key)), sequence);
+    const change = layer.isEmpty ? undefined : layer.find(key, sequence);
     if (change !== undefined) return change;
   }
   return undefined;
