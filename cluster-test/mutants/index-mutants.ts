@@ -26,7 +26,7 @@ export const INDEX_MUTANTS: readonly Mutant[] = [
   mutant('removal passes the stored index', 'S76', INDEX_STORE, ...PAST_STORED_INDEX),
   mutant('a page that is being stored changes with the index', 'S76', INDEX_STORE, {
     file: 'store/mvcc/key-index/key-page.ts',
-    old: `    this.#isShared = true;\n`,
+    old: `    this.#images += 1;\n`,
     new: ``,
   }),
   mutant('a count of the past takes the present keys of a page', 'S50', storage(), {

@@ -81,6 +81,31 @@ t.test('deleted keys are forgotten after their history, a few pages at a time', 
   t.end();
 });
 
+t.test('a page is copied for a change only while an image of it is in use', (t) => {
+  const index = filled(4);
+  const changesInPlace = (key: number): boolean => {
+    const [before] = index.image().pages;
+    before!.release!();
+    index.delete(keyOf(key), { main: 3 as Revision, sub: key }, 1);
+    const [after] = index.image().pages;
+    after!.release!();
+    return before!.entries.buffer === after!.entries.buffer;
+  };
+  throughRecords(index.image(), 100);
+  t.ok(changesInPlace(0), 'after it was encoded');
+  const [old] = index.image().pages;
+  t.notOk(changesInPlace(1), 'beside one that is not released');
+  index.image();
+  old!.release!();
+  t.notOk(changesInPlace(2), 'the release of an outdated image leaves a newer one in use');
+  const [twice] = index.image().pages;
+  index.image();
+  twice!.release!();
+  twice!.release!();
+  t.notOk(changesInPlace(3), 'and so does a repeated release');
+  t.end();
+});
+
 t.test('an image has no hash of a deleted value, and no name of a forgotten key', (t) => {
   const images = ['a', 'b'].map((value) => {
     const index = filled(3);

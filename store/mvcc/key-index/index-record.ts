@@ -74,7 +74,10 @@ export function decodeIndexRecord(location: string, value: Uint8Array): IndexRec
   }));
 }
 
-/** Encodes an image in parts of about `partBytes`, one at a time. The writer must be its own. */
+/**
+ * Encodes an image in parts of about `partBytes`, one at a time, and releases each page that it has
+ * copied. The writer must be its own.
+ */
 export function* encodeIndexParts(
   writer: RecordWriter,
   { pages, history, leaseIds }: IndexImage,
@@ -97,8 +100,9 @@ export function* encodeIndexParts(
     }
   }
   begin();
-  yield* add(pages, ({ prefix, suffixes, entries }) => {
+  yield* add(pages, ({ prefix, suffixes, entries, release }) => {
     writer.u8(ITEMS.page).lengthAndRaw(prefix).lengthAndRaw(suffixes).lengthAndRaw(entries);
+    release?.();
   });
   yield* add(history.chunks, (chunk) => writer.u8(ITEMS.chunk).lengthAndRaw(chunk));
   yield* add(leaseIds, (leaseId) => writer.reserve().u8(ITEMS.lease).optionalId(leaseId));

@@ -30,6 +30,8 @@ export interface PageImage {
   readonly prefix: Uint8Array;
   readonly suffixes: Uint8Array;
   readonly entries: Uint8Array;
+  /** Ends the use of the image, so that its page may change in place again. */
+  readonly release?: () => void;
 }
 
 /** An entry that {@link KeyPage.refill} copies. */
@@ -55,8 +57,8 @@ export class KeyPage {
   words = new Int32Array(0);
   #prefix = EMPTY_BYTES;
   #suffixes = EMPTY_BYTES;
-  /** An image refers to the arrays, so they are copied before they change. */
-  #isShared = false;
+  /** The images that refer to the arrays. With any, those are copied before they change. */
+  #images = 0;
 
   constructor(low: Uint8Array) {
     this.low = low;
@@ -120,8 +122,8 @@ export class KeyPage {
 
   /** Call it before an entry changes. */
   own(): void {
-    if (!this.#isShared) return;
-    this.#isShared = false;
+    if (this.#images === 0) return;
+    this.#images = 0;
     this.#suffixes = this.#suffixes.slice();
     this.#setEntries(this.words.slice().buffer);
   }
@@ -176,17 +178,22 @@ export class KeyPage {
     this.#prefix = new Uint8Array(first.subarray(0, shared));
     this.#suffixes = suffixes;
     this.#setEntries(words.buffer);
-    this.#isShared = false;
+    this.#images = 0;
     this.length = entries.length;
   }
 
-  /** The present content, which later changes of the page leave alone. */
+  /** The present content, which later changes of the page leave alone until it is released. */
   image(): PageImage {
-    this.#isShared = true;
+    let shared: Int32Array | undefined = this.words;
+    this.#images += 1;
     return {
       prefix: this.#prefix,
       suffixes: this.#suffixes.subarray(0, this.suffixBytes),
       entries: new Uint8Array(this.words.buffer, 0, 4 * ENTRY_WORDS * this.length),
+      release: () => {
+        if (shared === this.words) this.#images -= 1;
+        shared = undefined;
+      },
     };
   }
 
