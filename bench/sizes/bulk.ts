@@ -1,7 +1,9 @@
 /** The parts of `sizes` that change many keys of a filled member. */
 import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import { formatSeconds, type Figure } from '../catch-up/sides';
+import { settle } from '../chores/settle';
 import { formatValue } from '../harness/comparison';
+import { processUsage } from '../harness/process-usage';
 import { STEP_MS_MAX, type GrowingCluster } from './growing';
 import { ALL_KEYS, putMany } from './model';
 
@@ -29,11 +31,23 @@ export async function* overwrite(
   yield ['overwriting a quarter', await rateOf(count, write)];
 }
 
-/** Deletes all keys by one request, and compacts. */
-export async function* deleteAll({ first: { client } }: GrowingCluster): AsyncGenerator<Figure> {
+/**
+ * Deletes all keys by one request, and compacts. keelson removes the records after its response,
+ * so the cleanup lasts until the member is quiet.
+ */
+export async function* deleteAll({ first }: GrowingCluster): AsyncGenerator<Figure> {
+  const { client, pid } = first;
+  await settle([first], STEP_MS_MAX);
+  const startCpuSeconds = processUsage(pid).cpuSeconds;
   const startMs = performance.now();
-  await client.deleteRange(ALL_KEYS.key, ALL_KEYS.rangeEnd);
-  yield ['deleting all keys', `${formatValue(performance.now() - startMs)} ms`];
+  // etcd finishes a delete whose request has timed out, and the repeat then finds no key.
+  const deleteKeys = (): Promise<void> => client.deleteRange(ALL_KEYS.key, ALL_KEYS.rangeEnd);
+  await waitFor('the keys are deleted', deleteKeys, STEP_MS_MAX);
+  yield ['deleting all keys', formatSeconds(performance.now() - startMs)];
   await waitFor('the compaction ends', () => client.compact({ physical: true }), STEP_MS_MAX);
-  yield ['with the physical compaction', formatSeconds(performance.now() - startMs)];
+  const compactedMs = performance.now() - startMs;
+  const totalMs = compactedMs + (await settle([first], STEP_MS_MAX));
+  yield ['the same with the cleanup', formatSeconds(totalMs)];
+  const cpuSeconds = processUsage(pid).cpuSeconds - startCpuSeconds;
+  yield ['the same with the cleanup: CPU time', formatSeconds(1_000 * cpuSeconds)];
 }

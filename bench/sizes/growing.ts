@@ -9,6 +9,8 @@ export const STEP_MS_MAX = 1_800_000;
 const FLAGS = [`--quota-backend-bytes=${40 * 2 ** 30}`];
 /** By default, etcd would keep all these large entries in memory, and replay them at a start. */
 const ETCD_FLAGS = [...FLAGS, '--snapshot-count=500'];
+/** By default, keelson would remove compacted history only after an hour, and so unmeasured. */
+const KEELSON_FLAGS = [...FLAGS, '--undelete-retention=0'];
 
 /** The members of one side. */
 export class GrowingCluster {
@@ -21,7 +23,7 @@ export class GrowingCluster {
   private constructor(subject: Subject, all: readonly Member[]) {
     this.all = all;
     this.members = all.slice(0, 1);
-    this.#flags = subject.server[0] === 'etcd' ? ETCD_FLAGS : FLAGS;
+    this.#flags = subject.server[0] === 'etcd' ? ETCD_FLAGS : KEELSON_FLAGS;
   }
 
   /** Resolves when the founder serves. */
