@@ -49,6 +49,8 @@ export function restartWithMallocSettings(argv0: string, args: readonly string[]
   if (Object.entries(wanted).every(([name, value]) => env[name] === value)) return;
   const flags = ['', ...execArgv, env['NODE_OPTIONS']].join(' ');
   if (/ -r |--(require|import|(experimental-)?loader)/.test(flags)) return;
+  // A profiler's signal that is pending during the restart would end the new process.
+  if (/--(cpu[-_])?prof\b/.test(flags)) return;
   if (execWouldCloseDescriptors() || !isExecPathNode(argv0)) return;
   const restartedEnv = { ...env, ...wanted, [RESTARTED]: '1' };
   process.execve?.(process.execPath, [argv0, ...execArgv, ...args], restartedEnv);

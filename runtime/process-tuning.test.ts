@@ -150,6 +150,8 @@ t.test('a replica restarts with the settings of malloc, unless that loses someth
   t.equal(run({}), process.platform === 'linux' ? 'a b,2,' : 'a b,,');
   t.equal(run({}, 'pipe'), 'a b,,', 'an inherited descriptor');
   t.equal(run({ NODE_OPTIONS: '--require node:os' }), 'a b,,', 'a preload');
+  const profiled = `--cpu-prof --cpu-prof-dir=${t.testdir()}`;
+  t.equal(run({ NODE_OPTIONS: profiled }), 'a b,,', 'a profiler');
   const NODE_OPTIONS = '--permission --allow-fs-read=* --no-warnings';
   t.equal(run({ NODE_OPTIONS }), 'a b,,', 'the permission model');
   const libraries = spawnSync('ldd', [process.execPath], { encoding: 'utf8' });
