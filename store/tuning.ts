@@ -62,6 +62,8 @@ const ENGINE = {
   reclaim: {
     /** The least size where pieces may wait: in a whole pass, and while merges are behind. */
     largePieceBytes: 128 * MIB,
+    /** The size beside many writes, which must fit LevelDB's buffer until the piece ends (S79). */
+    busyPieceBytes: 16 * MIB,
     /** The most pieces of a reclaim. Each also rewrites the tables at its ends. */
     piecesMax: 64,
     /**

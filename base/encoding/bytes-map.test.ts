@@ -6,7 +6,7 @@ import { BytesMap, shortHash } from './bytes-map';
 
 const COLLIDING = ['k87022', 'k147620'] as const;
 
-t.test('it behaves like a map of strings, whatever the hashes', async (t) => {
+t.test('it behaves like a map of strings, whatever the hashes', (t) => {
   t.equal(shortHash(Buffer.from(COLLIDING[0])), shortHash(Buffer.from(COLLIDING[1])));
   const keys = [...COLLIDING, '', 'a', 'ab'];
   const property = fc.property(fc.array(fc.constantFrom(...keys)), (written) => {
@@ -21,4 +21,5 @@ t.test('it behaves like a map of strings, whatever the hashes', async (t) => {
     assert.deepEqual(map.values(), [...model.values()]);
   });
   t.doesNotThrow(() => fc.assert(property));
+  t.end();
 });

@@ -36,8 +36,8 @@ const COMPACTIONS = 'store/engine/level/read-write/compactions.ts';
 
 const BESIDE_MERGES = [
   ['a flush begins', `start !== EMPTY_RANGE_KEY`, `start === undefined`],
-  ['a write overflows the buffer', `this.#roomBytes -= bytes;`, ``],
-  ['LevelDB syncs its log', `return this.#roomBytes !== undefined;`, `return false;`],
+  ['a write overflows the buffer', `.take(bytes) !== false`, `.take(0) !== false`],
+  ['LevelDB syncs its log', `return this.#merge !== undefined;`, `return false;`],
 ] as const;
 
 /** Each breaks one clause of S9, S64 or S79. */

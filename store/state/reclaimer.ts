@@ -6,7 +6,7 @@ import {
   type KvEngine,
   type ReclaimOptions,
 } from '../engine';
-import { changeBounds, NAMESPACE, namespaceBounds } from '../mvcc';
+import { changeBounds, NAMESPACE, namespaceBounds, type AppliedRecord } from '../mvcc';
 import type { Flusher } from './flusher';
 
 /**
@@ -24,6 +24,7 @@ interface PassOptions extends Pick<ReclaimOptions, 'isForced' | 'pause'> {
 export interface ReclaimerOptions {
   readonly engine: KvEngine;
   readonly flusher: Flusher;
+  readonly applied: () => AppliedRecord;
   readonly isClosed: () => boolean;
 }
 
@@ -71,9 +72,11 @@ export class Reclaimer {
    * merge of a `rewrite` has failed. Fails with `STORE_NO_SPACE` at a piece that does not fit.
    */
   async pass(mode: ReclaimMode, { below, ...options }: PassOptions = {}): Promise<boolean> {
-    const { engine, isClosed } = this.#options;
+    const { engine, applied, isClosed } = this.#options;
     const { location } = engine;
-    const changes = changeBounds(0, mode === 'reclaim' ? below : undefined);
+    // What is written during the pass would make its last piece long.
+    const next = applied().revision + 1;
+    const changes = changeBounds(0, (mode === 'reclaim' ? below : undefined) ?? next);
     for (const range of [changes, namespaceBounds(NAMESPACE.index)])
       await this.run(range, mode, options);
     if (mode === 'reclaim') return !isClosed();

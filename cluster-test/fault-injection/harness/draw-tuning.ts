@@ -40,6 +40,7 @@ const LOW: Ranges<StoreTuning> = {
   },
   reclaim: {
     largePieceBytes: BYTES,
+    busyPieceBytes: BYTES,
     piecesMax: SOME,
     backlogMib: [0, 2],
     backlogWaitMsMax: [100, 400],

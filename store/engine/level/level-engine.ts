@@ -33,7 +33,7 @@ import { noNewLog, openError, readError, writeError } from './errors';
 import { TableChecks } from './verification/table-checks';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './read-write/control-keys';
 import { pollLogs } from './read-write/poll-logs';
-import { LevelManifest } from './formats/manifest';
+import { finishOpen } from './finish-open';
 import { WritePace } from './read-write/write-pace';
 import { mustCreate, prepareLevelFiles } from './recovery/prepare';
 import { LevelReads } from './read-write/reads';
@@ -45,7 +45,6 @@ import {
 } from './space/reclaim';
 import { levelSettingsOf, type TunedOptions } from './settings';
 import { LevelSnapshots } from './read-write/snapshots';
-import { repairSplitKeys } from './recovery/split-keys';
 import type { UnverifiedTables } from './verification/unverified-tables';
 import { writeChanges } from './read-write/write-changes';
 import { NativeGarbage } from './read-write/native-garbage';
@@ -69,7 +68,7 @@ export async function openLevelEngine(given: LevelEngineOptions): Promise<Opened
   const { writeBufferBytes = 2 * tuning.flushBytes } = given;
   const options = { ...given, tuning, writeBufferBytes };
   shareChecksumAddon();
-  const { split, unverified } = await prepareLevelFiles(options);
+  const prepared = await prepareLevelFiles(options);
   const createIfMissing = await mustCreate(options);
   const database = new Level<Uint8Array, Uint8Array>(heldPath?.path ?? directory, {
     createIfMissing,
@@ -80,20 +79,9 @@ export async function openLevelEngine(given: LevelEngineOptions): Promise<Opened
   } catch (error) {
     throw openError(directory, heldPath?.explain(error) ?? error);
   }
-  const engine = new LevelEngine(database, options, unverified);
+  const engine = new LevelEngine(database, options, prepared.unverified);
   try {
-    await unverified?.start();
-    const manifest = new LevelManifest();
-    await options.files?.tables(manifest);
-    engine.sequence = manifest.lastSequence;
-    if (split.length > 0) {
-      await engine.verified();
-      await repairSplitKeys(engine, new LevelCursor(database, {}), split);
-    }
-    const cached = engine.cacheTables();
-    // If it fails, reads open their tables themselves, and report what is wrong.
-    if (engine.isVerifying) cached.catch(() => undefined);
-    else await cached;
+    await finishOpen(engine, options, prepared, () => new LevelCursor(database, {}));
   } catch (error) {
     await engine.close();
     throw readError(directory, error);
@@ -153,6 +141,7 @@ class LevelEngine implements OpenedLevel {
     this.#reclaimed = {
       clock: options.clock,
       limits: tuning.reclaim,
+      isBusy: () => this.#compactions.isBusy,
       stats: () => this.#unlessClosed(() => database.getProperty('leveldb.stats')),
       sizeBytes: () => this.sizeBytes(),
       tables: async () => (await files?.tables())?.values() ?? [],
@@ -270,7 +259,8 @@ class LevelEngine implements OpenedLevel {
       this.#writesInFlight -= 1;
     }
     // After the write, so that the pause changes no order.
-    if (!isBulk && this.#isOpen) await this.#pace?.after(bytes);
+    if (isBulk || !this.#isOpen) return;
+    await (this.#compactions.pauseAfter(bytes) ?? this.#pace?.after(bytes));
   }
 
   /** LevelDB switches logs in a flush, and by itself when its buffer is about full. */

@@ -47,6 +47,7 @@ t.test('a reclaim goes on after the piece whose merge has filled the disk', asyn
       clock: undefined,
       limits: DEFAULT_TUNING.reclaim,
       tableBytes: MIB,
+      isBusy: () => false,
       stats: () => '',
       sizeBytes: () => Promise.resolve(0),
       tables: () => Promise.resolve(tables),

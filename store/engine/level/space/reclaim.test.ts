@@ -45,6 +45,7 @@ function levelWith(rows: string[], bytes = 0) {
     tableBytes: MIB,
     clock: new ManualClock(),
     limits: DEFAULT_TUNING.reclaim,
+    isBusy: () => false,
     stats: (): string =>
       ['Level  Files Size(MB) Time(sec) Read(MB) Write(MB)', '-----', ...level.rows].join('\n'),
     sizeBytes: () => Promise.resolve(bytes),
@@ -89,6 +90,19 @@ t.test('merges that never catch up only slow a pass', async (t) => {
   const { level, advance } = await startBehind(t);
   await advance(60);
   t.equal(level.pieces, 2);
+});
+
+t.test('beside many writes the pieces are smaller, and new tables add none (S79)', async (t) => {
+  const level = levelWith([]);
+  const tables = await level.tables();
+  const starts: string[] = [];
+  const flush: ReclaimedLevel['flush'] = ({ start }) => {
+    const key = `g${starts.push(fromUtf8(start))}`;
+    if (starts.at(-1) === 'e') tables.push({ ...tables[0]!, smallest: key, largest: key });
+    return level.flush();
+  };
+  await reclaimInPieces({ ...level, flush, isBusy: () => true }, { start: utf8('a') }, {});
+  t.same(starts, ['a', 'b', 'c', 'd', 'e', 'f']);
 });
 
 t.test('a stop ends the wait', async (t) => {

@@ -5,6 +5,8 @@
  * Each piece also rewrites all of level 1, and has priority over the merges that drain that level.
  * Pieces in a row would let it grow until writes stall, so each waits for those merges first.
  *
+ * Only so much can be written beside a piece (S79), so pieces are smaller beside many writes.
+ *
  * On a tight disk the pieces are smaller. If none fits, the reclaim fails with `STORE_NO_SPACE`,
  * unless it is forced.
  */
@@ -31,6 +33,8 @@ export interface ReclaimedLevel {
   /** Without it, no piece waits. */
   readonly clock: Clock | undefined;
   readonly limits: StoreTuning['reclaim'];
+  /** Whether clients write so much that they would have to wait for a large piece. */
+  isBusy(): boolean;
   /** `leveldb.stats`: a table with each level's number, files and MiB. */
   stats(): string;
   sizeBytes(): Promise<number>;
@@ -44,6 +48,11 @@ export interface ReclaimedLevel {
   iterate(range: EngineRange): EngineIterator;
   /** Resolves when the flush has finished, perhaps before the compaction of `range`. */
   flush(range: EngineRange, onRoom?: () => void): Promise<{ readonly compacted: Promise<void> }>;
+}
+
+interface Piece extends EngineRange {
+  /** It is a part of a larger piece. */
+  readonly isCut?: boolean;
 }
 
 /** See `KvEngine.pieceBytes`. */
@@ -68,10 +77,16 @@ export async function reclaimInPieces(
   options: ReclaimOptions,
 ): Promise<void> {
   const { pieceBytes, isCanceled = () => false, runFlush = (flush: Flush) => flush() } = options;
-  const { largePieceBytes, backlogWaitMsMax } = level.limits;
+  const { largePieceBytes, busyPieceBytes, backlogWaitMsMax } = level.limits;
   const bytes = pieceBytes ?? Math.max(largePieceBytes, await pieceBytesOf(level));
-  const pieces = splitAtTables(range, await level.tables(), bytes);
+  const pieces: Piece[] = splitAtTables(range, await level.tables(), bytes);
   for (let next = pieces.shift(); next !== undefined; next = pieces.shift()) {
+    // A piece is cut only once, or the pass could follow new tables for ever.
+    if (next.isCut !== true && level.isBusy()) {
+      const parts = splitAtTables(next, await level.tables(), busyPieceBytes);
+      pieces.unshift(...parts.map((part) => ({ ...part, isCut: true })));
+      continue;
+    }
     for (let ms = 0; level.clock && ms < backlogWaitMsMax; ms += BACKLOG_POLL_MS) {
       if (isCanceled() || !hasMergeBacklog(level)) break;
       mark('reclaim waits for merges');
