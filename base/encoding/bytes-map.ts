@@ -9,7 +9,7 @@ interface Entry<Value> {
   value: Value;
 }
 
-/** It keeps the keys that it is given, so their bytes must not change. */
+/** The map keeps the keys that it is given, so their bytes must not change. */
 export class BytesMap<Value> {
   /** A key whose hash another key has taken goes by its text, so chosen collisions cost little. */
   readonly #entries = new Map<number | string, Entry<Value>>();

@@ -51,7 +51,7 @@ export interface ReclaimedLevel {
 }
 
 interface Piece extends EngineRange {
-  /** It is a part of a larger piece. */
+  /** Whether the range is a part of a larger piece. */
   readonly isCut?: boolean;
 }
 
