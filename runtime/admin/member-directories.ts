@@ -7,6 +7,7 @@ import { etcdPaths } from '../etcd/member/identity';
 export function memberDirectories(dataDir: string): readonly string[] {
   const { directory } = etcdPaths({ dataDir });
   const ofEtcd = readMemberFile(directory);
+  if (ofEtcd === 'damaged') return [directory];
   if (typeof ofEtcd === 'object' && ofEtcd.members !== undefined) return [directory];
   const paths = dataPaths(dataDir);
   const cluster = readClusterFile(paths);

@@ -5,11 +5,13 @@ import { CommandError } from '../../base/failure';
 import { copyToScratch } from '../../base/files/durable';
 import { RealDisk } from '../../base/node';
 import { lockForReading } from '../../base/node/directory-lock';
+import { inspectLog } from '../../raft';
 import { salvageDamaged, type SalvageReport } from '../../store/backup/damaged/salvage-damaged';
 import type { OnProgress } from '../../store/backup/progress';
 import { isCorruption } from '../../store/errors';
 import { openCurrentLayout } from '../../store/legacy';
-import { lockMemberDirectory, requireMemberFile, type MemberFile } from '../data-dir/member-file';
+import { lockMemberDirectory, readMemberFile, requireMemberFile } from '../data-dir/member-file';
+import type { MemberFile } from '../data-dir/member-file';
 import { memberDirectories } from './member-directories';
 import { withMemberStorage } from './offline-member';
 import { prepareTarget } from './snapshot-target';
@@ -27,7 +29,7 @@ export async function salvageDirectory(
   onProgress?: OnProgress,
 ): Promise<SalvageReport> {
   const root = onlyMember(directory);
-  const identity = requireMemberFile(root);
+  const identity = await identityOf(root);
   await checkTarget(target, [directory, root], force);
   const lock = await lockMemberDirectory({ lock: () => lockForReading(root) }, root, 'salvage');
   const disk = new RealDisk(root);
@@ -55,6 +57,18 @@ export async function salvageDirectory(
     await disk.close();
     await lock.release();
   }
+}
+
+/** Each segment of the WAL has the IDs too, so a corrupt `member.json` loses nothing. */
+async function identityOf(root: string): Promise<MemberFile> {
+  if (readMemberFile(root) !== 'damaged' || !existsSync(join(root, 'wal'))) {
+    return requireMemberFile(root);
+  }
+  const disk = new RealDisk(root);
+  const { segments } = await inspectLog(disk, 'wal').finally(() => disk.close());
+  const header = segments.findLast((segment) => segment.header !== undefined)?.header;
+  if (header === undefined) return requireMemberFile(root);
+  return { clusterId: header.clusterId, memberId: header.memberId, name: '' };
 }
 
 /** Only an intact state of an older layout can be converted. */

@@ -70,6 +70,14 @@ export function readMemberFile(directory: string): MemberFile | 'missing' | 'dam
   }
 }
 
+/** The message for a file that cannot be parsed. No backup has it. */
+export function describeCorruptFile(directory: string): string {
+  return (
+    `${join(directory, 'member.json')} is corrupt. Replace this member if it has peers. ` +
+    'Otherwise save its data with keelson snapshot salvage, and restore that file.'
+  );
+}
+
 /** Whether a member's directory has neither a log nor a state, with or without `member.json`. */
 export function lacksData(directory: string): boolean {
   return ['wal', 'state'].every((name) => isAbsentOrEmpty(join(directory, name)));
@@ -96,6 +104,7 @@ export function isMember(
 export function requireMemberFile(directory: string): MemberFile {
   const found = readMemberFile(directory);
   if (typeof found === 'object') return found;
+  if (found === 'damaged') throw new CommandError(describeCorruptFile(directory));
   const ofEtcd = join(directory, 'keelson');
   const example = existsSync(join(ofEtcd, 'member.json')) ? ofEtcd : '.keelson/replica-1';
   throw new CommandError(
@@ -214,7 +223,7 @@ export function checkMemberFile(
   if (found !== 'damaged' && found.clusterId === clusterId && found.memberId === memberId) return;
   throw new CommandError(
     found === 'damaged'
-      ? `${join(directory, 'member.json')} is corrupt: restore it from a backup.`
+      ? describeCorruptFile(directory)
       : `Data directory ${directory} belongs to ${found.name} of cluster ${found.clusterId}, ` +
           `not ${name} of cluster ${clusterId}. Use a different directory.`,
   );

@@ -119,6 +119,12 @@ t.test('snapshot salvage saves a corrupt single member, and says what it lacks',
   t.ok(contents().join() === before, 'the directory is unchanged');
   t.match(await salvage(file), { exitCode: 1, stderr: /exists.*--force/ });
 
+  const memberFile = join(member, 'member.json');
+  const identity = readFileSync(memberFile);
+  writeFileSync(memberFile, identity.subarray(0, 20));
+  t.match(await salvage(file, '--force'), { exitCode: 0, stdout: /1 keys.*\nComplete/ });
+  writeFileSync(memberFile, identity);
+
   rmSync(join(member, 'wal'), { recursive: true });
   t.match(await salvage(file, '--force'), { exitCode: 1, stderr: /--allow-auth-off/ });
   const partial = await salvage(file, '--force', '--allow-auth-off', '-o', 'json');

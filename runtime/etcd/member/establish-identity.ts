@@ -1,5 +1,4 @@
 /** Decides who a member is: from its directory if that has data, else from its settings. */
-import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { ConnectionLimit } from '../../../base/node/connection-limit';
 import { HeldDirectory } from '../../../base/node/held-directory';
@@ -7,6 +6,7 @@ import type { Network } from '../../../base/ports/network';
 import { hasRun, withStoppedMember } from '../../admin/offline-member';
 import { holdDirectory } from '../../data-dir/data-directory';
 import {
+  describeCorruptFile,
   lacksData,
   readMemberFile,
   requireMemberFile,
@@ -114,11 +114,7 @@ async function startWithoutData(
 function storedIdentity(bootstrap: Bootstrap): MemberFile | undefined {
   const { directory } = etcdPaths(bootstrap);
   const stored = readMemberFile(directory);
-  if (stored === 'damaged') {
-    throw new CommandError(
-      `${join(directory, 'member.json')} is corrupt: restore it from a backup.`,
-    );
-  }
+  if (stored === 'damaged') throw new CommandError(describeCorruptFile(directory));
   if (stored === 'missing') return undefined;
   // An added member founds nothing, and waits for its leader.
   const mustAsk = bootstrap.selfHeal !== undefined || stored.joins !== true;
