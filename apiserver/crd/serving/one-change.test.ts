@@ -31,8 +31,10 @@ t.test('a new, changed or deleted CRD lists neither CRDs nor resources', async (
     JSON.stringify(widgetDefinition([{}])).replaceAll('example.com', 'first.io'),
   );
   await api.until(async () => (await api.get('/apis/first.io/v1/widgets')).status === 200);
+  /* eslint-disable @typescript-eslint/unbound-method -- each is called on its receiver */
   const listings = t.capture(ResourceTable.prototype, 'served', ResourceTable.prototype.served);
   const lists = t.capture(Cacher.prototype, 'list', Cacher.prototype.list);
+  /* eslint-enable @typescript-eslint/unbound-method */
   const widgets = '/apis/example.com/v1/widgets';
   await api.post(CRDS, widgetDefinition([{}]));
   await api.until(async () => (await api.get(widgets)).status === 200);

@@ -79,7 +79,10 @@ export class Api implements Subject {
 
   /** Calls `create` for each index, several at a time. */
   async createAll(count: number, create: (index: number) => Promise<unknown>): Promise<void> {
-    await runLoad(async (index) => void (await create(index)), { requests: count, inFlight: 32 });
+    const request = async (index: number): Promise<void> => {
+      await create(index);
+    };
+    await runLoad(request, { requests: count, inFlight: 32 });
   }
 
   patch(type: keyof typeof PATCH_TYPES, path: string, body: object): Promise<Body> {
