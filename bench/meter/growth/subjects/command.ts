@@ -3,7 +3,8 @@ import { run } from '../../../../cluster-test/launch/kubectl';
 import type { Cost } from '../costs';
 
 const REPORT_USAGE = `import { isMainThread } from 'node:worker_threads';
-  if (isMainThread) process.on('exit', () => console.error(JSON.stringify(process.resourceUsage())))`;
+  const report = () => console.error(JSON.stringify(process.resourceUsage()));
+  if (isMainThread) process.on('exit', report);`;
 
 /** Resolves with its output, and rejects if it fails. */
 export async function runCommand(
