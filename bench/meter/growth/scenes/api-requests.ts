@@ -86,7 +86,11 @@ export const API_REQUEST_SCENES: readonly Scene<Api>[] = [
       'strategic patch that repeats a key': linear((api, size) => {
         const containers = times(size, (i) => ({ name: 'main', env: [{ name: `k${i}` }] }));
         const template = { spec: { containers } };
-        return api.patch('strategic', `${DEPLOYMENTS}/patched?dryRun=All`, { spec: { template } });
+        const path = `${DEPLOYMENTS}/patched?dryRun=All`;
+        // The large one is past a limit, so the row measures its refusal.
+        return api.patch('strategic', path, { spec: { template } }).catch((error: unknown) => {
+          if (!String(error).includes('RequestEntityTooLarge')) throw error;
+        });
       }),
       'JSON patch': linear((api, size) => {
         const add = (path: string, value: unknown): object => ({ op: 'add', path, value });
