@@ -98,7 +98,8 @@ t.test('a checkpoint does not shorten the next grant of its id (S40)', async (t)
   await simulator.runFor(500);
   stall(60_000, [leader]);
   await run(Promise.all([far.revokeLease(leaseId), far.grantLease(3_600, { leaseId })]));
-  await simulator.runFor(1_000);
+  // The first checkpoint may round up to the whole TTL, and is then left out.
+  await simulator.runFor(2_000);
   cluster.kill(leader);
   t.ok((await run(far.leaseTimeToLive(leaseId))).remainingSeconds > 3_590);
 });
