@@ -150,6 +150,8 @@ t.test('each kind of read fails if it uses a damaged table, and only then (S72)'
   t.ok(engine.getSync(utf8('f0')));
   for (const [name, read] of Object.entries(failing)) {
     await t.rejects(Promise.resolve(engine).then(read), CORRUPT, name);
+    const { engine: unaware } = await open(t, await copy('e'));
+    await t.rejects(Promise.resolve(unaware).then(read), CORRUPT, `${name}, as the first`);
   }
   t.ok(engine.getSync(utf8('d0')), 'the other tables stay readable');
 });
