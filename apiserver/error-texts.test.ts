@@ -67,3 +67,30 @@ t.test("an object that is too large to store fails with etcd's error", async (t)
   const leased = await api.post('/api/v1/namespaces/default/events', event);
   t.has(leased.json, expected, 'with a lease too');
 });
+
+t.test('K54: only an apply fails if the object fits without its managedFields', async (t) => {
+  const api = await startTestApi(t);
+  const data = Object.fromEntries(
+    Array.from({ length: 10 }, (_, i) => [`${'k'.repeat(200)}${i}`, '']),
+  );
+  const put = api.kv.optimisticPut.bind(api.kv);
+  api.kv.optimisticPut = (key, value, ...rest) =>
+    value.length > 3000
+      ? Promise.reject(storeError('STORE_TOO_LARGE', 'Request too large'))
+      : put(key, value, ...rest);
+  for (const name of ['b', 'c', 'd', 'e']) await api.post(CM, configMap(name));
+  const metadata = { name: 'a', finalizers: Object.keys(data).map((key) => `${key}/f`) };
+  const lease = '/apis/coordination.k8s.io/v1/namespaces/default/leases/a';
+  for (const { json } of [
+    await api.post(CM, configMap('a', { data })),
+    await api.put(`${CM}/b`, configMap('b', { data })),
+    await api.patch(`${CM}/c`, 'merge', { data }),
+    await api.put(lease, { metadata }),
+  ]) {
+    t.match(json.metadata, { uid: String, managedFields: undefined });
+  }
+  const expected = { code: 500, message: 'etcdserver: request is too large' };
+  const applied = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'd' }, data };
+  t.has((await api.apply(`${CM}/d`, 'm', applied)).json, expected);
+  t.has((await api.patch(`${CM}/e`, 'merge', { data: { a: 'a'.repeat(3000) } })).json, expected);
+});

@@ -11,13 +11,13 @@ import {
   verbNotSupported,
 } from '../machinery/status';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
-import type { StoredObject } from '../storage';
+import { TooLargeToStore, type StoredObject } from '../storage';
 import { admitMutating, admitValidating } from './admit';
 import { beforeCreate } from './before-create';
 import { claiming } from './claims';
 import { newUid } from '../machinery/uid';
 import { isMarkedDeleted, withoutSystemFields, withUniqueOwners } from './object-meta';
-import { trackOwners } from './ownership';
+import { trackOwners, withoutManagers } from './ownership';
 import {
   nowText,
   objectPath,
@@ -42,11 +42,24 @@ async function createNamed(
   object: KubernetesObject,
   context: WriteContext,
 ): Promise<StoredObject> {
-  const { definition, storage } = parts;
   checkObjectSize(object);
   const sent = withoutSystemFields(withUniqueOwners(object, context.warn, 'request'));
   const owned = trackOwners(parts, context, { object: sent });
   const admitted = await andThen(owned, (each) => admitNew(parts, each, context));
+  try {
+    return await storeNew(parts, { sent, admitted }, context);
+  } catch (error) {
+    if (!(error instanceof TooLargeToStore)) throw error;
+    return storeNew(parts, { sent, admitted: withoutManagers(admitted) }, context);
+  }
+}
+
+async function storeNew(
+  parts: StoreParts,
+  { sent, admitted }: { readonly sent: KubernetesObject; readonly admitted: KubernetesObject },
+  context: WriteContext,
+): Promise<StoredObject> {
+  const { definition, storage } = parts;
   const base = admitted.metadata.generateName ?? '';
   const isGenerated = (admitted.metadata.name ?? '') === '' && base !== '';
   let name = admitted.metadata.name ?? '';

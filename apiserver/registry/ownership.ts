@@ -169,6 +169,11 @@ export async function trackUpdateOwners(
   return withMetadata(object, { managedFields: metadata['managedFields'] });
 }
 
+/** The second try of a write that was too large to store. An apply gets none (K54). */
+export function withoutManagers(object: KubernetesObject): KubernetesObject {
+  return withMetadata(object, { managedFields: undefined });
+}
+
 /** A kind that has one version and whose writes own every field, such as a Scale or a review. */
 export function plainKind(
   types: BuiltinTypes,

@@ -25,6 +25,8 @@ export interface ObjectChange {
   readonly mayCreate: boolean;
   /** Whether `apply` sets the managedFields (K55). It then works on the hub version, or a Scale. */
   readonly hasOwners?: boolean;
+  /** Whether the object is stored without managedFields, since it was too large with them. */
+  readonly dropsManagers?: boolean;
   /** In a patch, another uid is a change of an immutable field rather than a precondition. */
   readonly isPatch?: boolean;
 }

@@ -8,14 +8,19 @@ import { encodeJson } from '../machinery/json';
 import type { KubernetesObject } from '../machinery/object';
 import { checkObjectSize } from '../machinery/size-budget';
 import { isApiError, notFound } from '../machinery/status';
-import type { StoredObject, UpdatedObject, WriteOptions } from '../storage';
+import {
+  TooLargeToStore,
+  type StoredObject,
+  type UpdatedObject,
+  type WriteOptions,
+} from '../storage';
 import { admitMutating, admitValidating, requestView } from './admit';
 import { beforeUpdate } from './before-update';
 import { claiming } from './claims';
 import { admitNew, prepareNew, rewriteLater, ttlOf } from './create-object';
 import { mayBeRemoved } from './finalizers';
 import { checkName, withMetadata, withUniqueOwners } from './object-meta';
-import { trackOwners, trackUpdateOwners } from './ownership';
+import { trackOwners, trackUpdateOwners, withoutManagers } from './ownership';
 import { checkUid, checkVersion } from './preconditions';
 import { hiddenChange, storesEmptyFields, type ObjectChange, type Proposal } from './proposal';
 import { normalized } from './resource';
@@ -92,6 +97,9 @@ async function update(
       if (written?.isChangedByReading === true) rewriteLater(parts, stored, context);
       return { stored, isCreated };
     } catch (error) {
+      if (error instanceof TooLargeToStore && mayDropManagers(change, context)) {
+        return update(parts, name, { ...change, dropsManagers: true }, context);
+      }
       if (!(error instanceof FinalizersEmptied)) throw error;
       const removed = await removeEmptied(parts, path, error, options);
       if (removed === undefined) continue;
@@ -99,6 +107,11 @@ async function update(
       return { stored: removed, isCreated: false };
     }
   }
+}
+
+/** A Scale has only the entries for the replicas, so the object would keep the others. */
+function mayDropManagers(change: ObjectChange, { subresource }: WriteContext): boolean {
+  return change.hasOwners !== true && change.dropsManagers !== true && subresource !== 'scale';
 }
 
 /** Handles an update of an absent object: creates it if that is allowed, otherwise 404. */
@@ -121,7 +134,8 @@ async function createInstead(
   checkUid(parts, context, name, sent, undefined);
   const tracked =
     change.hasOwners === true ? sent : await trackOwners(parts, context, { object: sent });
-  const admitted = await admitNew(parts, tracked, context);
+  const mutated = await admitNew(parts, tracked, context);
+  const admitted = change.dropsManagers === true ? withoutManagers(mutated) : mutated;
   // Kubernetes would store an object that admission renamed under the key of its former name.
   checkName(admitted, name);
   const object = await prepareNew(parts, { object: admitted, name }, context);
@@ -175,7 +189,8 @@ async function admittedProposal(
           old: stored,
           object: sent,
         });
-  const object = await admitMutating(parts, context, { name, object: owned, old });
+  const mutated = await admitMutating(parts, context, { name, object: owned, old });
+  const object = change.dropsManagers === true ? withoutManagers(mutated) : mutated;
   return { object, old, document: proposed.document };
 }
 

@@ -34,13 +34,15 @@ export function continueExpired(position: ContinuePosition): ApiError {
 const ETCD_SEND_BYTES_MAX = 2 * 2 ** 20;
 
 /** kube-apiserver's failure for a value that is too large to store: its client's bare error. */
-export function tooLargeForEtcd(bytes: number): ApiError {
-  const message =
-    bytes > ETCD_SEND_BYTES_MAX
-      ? 'rpc error: code = ResourceExhausted desc = trying to send message larger than max ' +
-        `(${String(bytes)} vs. ${String(ETCD_SEND_BYTES_MAX)})`
-      : 'etcdserver: request is too large';
-  return new ApiError({ code: 500, reason: '', message });
+export class TooLargeToStore extends ApiError {
+  constructor(bytes: number) {
+    const message =
+      bytes > ETCD_SEND_BYTES_MAX
+        ? 'rpc error: code = ResourceExhausted desc = trying to send message larger than max ' +
+          `(${String(bytes)} vs. ${String(ETCD_SEND_BYTES_MAX)})`
+        : 'etcdserver: request is too large';
+    super({ code: 500, reason: '', message });
+  }
 }
 
 type Mapping = (message: string, cause: unknown) => ApiError;

@@ -18,7 +18,7 @@ import {
   timeout,
   uidConflict,
 } from '../machinery/status';
-import { toApiError, tooLargeForEtcd, translated } from './errors';
+import { toApiError, TooLargeToStore, translated } from './errors';
 import { decodePair, type KvResource } from './kv-resource';
 import { encodeForStore, writtenObject, type EncodedObject } from './object-codec';
 import { nameOfPath } from './object-key';
@@ -118,7 +118,7 @@ export function putValue(
   const { kv, leases } = resource;
   const { path, previous, next, quotaExemption } = write;
   const fail = (error: unknown): never => {
-    if (hasCode(error, 'STORE_TOO_LARGE')) throw tooLargeForEtcd(key.length + value.length);
+    if (hasCode(error, 'STORE_TOO_LARGE')) throw new TooLargeToStore(key.length + value.length);
     throw toApiError(error);
   };
   if (ttlSeconds === undefined || ttlSeconds <= 0) {

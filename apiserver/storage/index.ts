@@ -9,7 +9,7 @@ export {
   type SelectableField,
   type SelectionPredicate,
 } from './selection-predicate';
-export { continueExpired, translated } from './errors';
+export { continueExpired, TooLargeToStore, translated } from './errors';
 export { KvStorage } from './kv-storage';
 export { checkSpelling, isNearMiss, type Builtin } from './encrypted-resources';
 export { Encryption } from './encryption';
