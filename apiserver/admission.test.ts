@@ -147,6 +147,44 @@ t.test('K74: a RuntimeClass sets the overhead and scheduling of its pods', async
   }
 });
 
+t.test('K74: of two tolerations, one that the other covers is left out', async (t) => {
+  const api = await start(t);
+  const timed = (key: string, tolerationSeconds: number): object => ({
+    key,
+    effect: 'NoExecute',
+    tolerationSeconds,
+  });
+  const added = [
+    { key: 'any-value', operator: 'Exists' },
+    { key: 'any-effect', value: 'v' },
+    { key: 'other-value', value: 'v' },
+    timed('longer', 2),
+    timed('shorter', 2),
+  ];
+  const own = [
+    { key: 'any-value', value: 'v' },
+    { key: 'any-effect', value: 'v', effect: 'NoSchedule' },
+    { key: 'other-value', value: 'w' },
+    timed('longer', 1),
+    timed('shorter', 3),
+    timed('shorter', 1),
+  ];
+  await make(api, '/apis/node.k8s.io/v1/runtimeclasses', {
+    metadata: { name: 'vm' },
+    handler: 'vm',
+    scheduling: { tolerations: added },
+  });
+  const { json } = await make(
+    api,
+    PODS,
+    pod('a', {}, { runtimeClassName: 'vm', tolerations: own }),
+  );
+  t.same(
+    (json.spec['tolerations'] as { key: string }[]).filter(({ key }) => !key.startsWith('node.')),
+    [own[2], own[4], own[5], ...added.slice(0, 4)],
+  );
+});
+
 t.test('K74: a certificate request must be well-formed and not for system:masters', async (t) => {
   const api = await start(t);
   const url = '/apis/certificates.k8s.io/v1/certificatesigningrequests';

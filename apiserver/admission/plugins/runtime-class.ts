@@ -77,16 +77,37 @@ function mergeTolerations(
   own: readonly JsonObject[],
   added: readonly JsonObject[],
 ): readonly JsonObject[] {
-  const needed = added.filter((each) => !own.some((other) => covers(other, each)));
-  return [...own.filter((each) => !needed.some((other) => covers(other, each))), ...needed];
+  const isCoveredByOwn = coveredBy(own);
+  const needed = added.filter((each) => !isCoveredByOwn(each));
+  const isCovered = coveredBy(needed);
+  return [...own.filter((each) => !isCovered(each)), ...needed];
 }
 
-function covers(broad: JsonObject, narrow: JsonObject): boolean {
-  const isEqual = (field: string): boolean => textAt(broad, field) === textAt(narrow, field);
-  const includes = (field: string): boolean => textAt(broad, field) === '' || isEqual(field);
-  const seconds = (each: JsonObject): number => numberAt(each, 'tolerationSeconds') ?? Infinity;
-  if (!includes('key') || !includes('effect') || seconds(broad) < seconds(narrow)) return false;
-  return broad['operator'] === 'Exists' || (narrow['operator'] !== 'Exists' && isEqual('value'));
+/** Returns a test of whether one of these tolerates at least the same taints, for as long. */
+function coveredBy(tolerations: readonly JsonObject[]): (narrow: JsonObject) => boolean {
+  const longest = new Map<string, number>();
+  for (const each of tolerations) {
+    const term = JSON.stringify([textAt(each, 'key'), textAt(each, 'effect'), valueOf(each)]);
+    longest.set(term, Math.max(secondsOf(each), longest.get(term) ?? -Infinity));
+  }
+  return (narrow) =>
+    ['', textAt(narrow, 'key')].some((key) =>
+      ['', textAt(narrow, 'effect')].some((effect) =>
+        [null, valueOf(narrow)].some(
+          (value) =>
+            (longest.get(JSON.stringify([key, effect, value])) ?? -Infinity) >= secondsOf(narrow),
+        ),
+      ),
+    );
+}
+
+/** Null if it tolerates any value. */
+function valueOf(toleration: JsonObject): string | null {
+  return toleration['operator'] === 'Exists' ? null : textAt(toleration, 'value');
+}
+
+function secondsOf(toleration: JsonObject): number {
+  return numberAt(toleration, 'tolerationSeconds') ?? Infinity;
 }
 
 function isSame(one: Amounts, other: Amounts): boolean {
