@@ -1,8 +1,8 @@
 /** The limits on what a request becomes. `cluster-test/hostile-sizes` searches for missing ones. */
 import t from 'tap';
-import { podFaults } from './admission/limits';
 import { LimitRanger } from './admission/plugins/limit-ranger';
 import { CONTROLLER_NAMES } from './controllers';
+import { keysIn } from './machinery/list-keys';
 import { checkObjectSize, OBJECT_VALUES_MAX } from './machinery/size-budget';
 import { PROTOBUF_TYPE } from './schema';
 import { FieldWriter } from './schema/protobuf/codec';
@@ -119,7 +119,7 @@ t.test("a schema's defaults are limited, and an object stays usable without them
   t.ok(await isRemovable(api, `${WIDGETS}/a`));
 });
 
-t.test("a LimitRange's defaults and faults are limited", async (t) => {
+t.test("a LimitRange's defaults are limited", async (t) => {
   const api = await startTestApi(t, {
     admissionPlugins: ({ storageOf }) => [
       new LimitRanger(storageOf({ group: '', resource: 'limitranges' })),
@@ -133,8 +133,6 @@ t.test("a LimitRange's defaults and faults are limited", async (t) => {
     spec: { containers: times(count, (index) => ({ name: `c${index}`, image: 'i' })) },
   });
   t.match((await api.post(PODS, pod(500))).json, { code: 413, message: /object's defaults/ });
-  const bare = { metadata: {}, spec: { containers: times(101, () => ({})) } };
-  t.throws(() => podFaults(bare, { metadata: {}, spec }), { code: 422, message: /100000 errors/ });
 });
 
 t.test('errors are limited in number and in length', async (t) => {
@@ -199,6 +197,19 @@ t.test(
   },
 );
 
+t.test("a Pod's annotation cannot have so many errors that they are excused", async (t) => {
+  const api = await startTestApi(t);
+  const spec = { containers: [{ name: 'c', image: 'i' }] };
+  await api.post(PODS, { metadata: { name: 'a' }, spec });
+  // Nearly the 256 KiB that annotations may have.
+  const tolerations = JSON.stringify(times(87_360, () => ({})));
+  const annotations = { 'scheduler.alpha.kubernetes.io/tolerations': tolerations };
+  t.match((await api.patch(`${PODS}/a`, 'merge', { metadata: { annotations } })).json, {
+    code: 422,
+    message: /operator must be Exists/,
+  });
+});
+
 t.test('the discarded errors of alternatives do not count, but their steps do', async (t) => {
   const anyOf = times(100, (index) => ({ maximum: index }));
   const required = times(5000, (index) => `f${index}`);
@@ -212,6 +223,33 @@ t.test('the discarded errors of alternatives do not count, but their steps do', 
     code: 422,
     message: 'the validation by the schema exceeds the limit of 10000000 steps',
   });
+});
+
+t.test("the keys of a list of type map count as its items' defaults", async (t) => {
+  const keys = times(1000, (index) => `k${index}`);
+  const properties = Object.fromEntries(keys.map((key) => [key, { type: 'integer', default: 0 }]));
+  const list = {
+    ...listOf({ type: 'object', properties }),
+    'x-kubernetes-list-type': 'map',
+    'x-kubernetes-list-map-keys': keys,
+  };
+  const api = await startWith(t, versionWith({ list }));
+  const apply = async (items: object[]): Promise<unknown> =>
+    (await api.apply(`${WIDGETS}/a`, 'm', widget('a', { list: items }))).json;
+  t.match(await apply([{ k5: 1 }, { k5: 2 }]), { spec: { list: [{ k5: 1 }, { k5: 2, k6: 0 }] } });
+  t.match(await apply([{ k5: 0 }, { k6: 0 }]), { message: /duplicate entries for key/ });
+  // Without the limit, these would be duplicates.
+  const items = times(802, (index) => ({ k5: index >> 1 }));
+  t.match(await apply(items), tooLarge("the object's defaults", '800000 values'));
+});
+
+t.test('an item is not searched for each of many keys', (t) => {
+  const keys = times(1000, (index) => `k${index}`);
+  let reads = 0;
+  const get = (target: Record<string, number>, name: string): unknown => (reads++, target[name]);
+  t.same(keysIn(new Proxy({ k9: 0, other: 0, k1: 0 }, { get }), keys), ['k1', 'k9']);
+  t.equal(reads, 2);
+  t.end();
 });
 
 t.test('a strategic patch may name an item again, within a limit', async (t) => {

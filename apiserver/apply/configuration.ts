@@ -2,6 +2,7 @@
 import { ErrorBudget } from '../machinery/error-budget';
 import { isJsonArray, isJsonObject } from '../machinery/json';
 import { JsonNumber, type Json, type JsonObject } from '../machinery/object';
+import { defaultsBudget, type SizeBudget } from '../machinery/size-budget';
 import { elementText, MEMBER, nodeOf, type FieldSet } from './field-set';
 import { itemName, namedItems, whyUnnamed } from './list-items';
 import { fieldTypeOf, type ListType, type MapType, type MergeType } from './merge-type';
@@ -53,8 +54,12 @@ export function configurationProblem(
 ): string | undefined {
   const problems: string[] = [];
   const budget = new ErrorBudget();
-  checkValue({ type, value: configuration, path: '' }, (each) =>
-    problems.push(budget.spendOn(each)),
+  checkValue(
+    { type, value: configuration, path: '' },
+    {
+      problem: (each) => problems.push(budget.spendOn(each)),
+      defaults: defaultsBudget(),
+    },
   );
   if (problems.length <= 1) return problems[0];
   return ['errors:', ...problems.map((each) => `  ${each}`)].join('\n');
@@ -63,11 +68,15 @@ export function configurationProblem(
 /** Whether {@link configurationProblem} finds none, however many there are. */
 export function fitsType(type: MergeType, value: JsonObject): boolean {
   let fits = true;
-  checkValue({ type, value, path: '' }, () => (fits = false));
+  checkValue({ type, value, path: '' }, { problem: () => (fits = false) });
   return fits;
 }
 
-type Report = (problem: string) => void;
+interface Report {
+  readonly problem: (text: string) => void;
+  /** For the keys that items omit. A configuration has no defaults yet, but its items' names do. */
+  readonly defaults?: SizeBudget;
+}
 
 interface Checked {
   readonly type: MergeType;
@@ -78,7 +87,7 @@ interface Checked {
 function checkValue({ type, value, path }: Checked, report: Report): void {
   const { scalar, list, map } = type;
   const add = (problem: string): void => {
-    report(path === '' ? problem : `${path}: ${problem}`);
+    report.problem(path === '' ? problem : `${path}: ${problem}`);
   };
   if (value === null) return;
   const isScalar = !isJsonObject(value) && !isJsonArray(value);
@@ -104,7 +113,7 @@ function checkFields(map: MapType, object: JsonObject, path: string, report: Rep
   for (const [name, value] of Object.entries(object)) {
     const type = map.field(name) ?? map.values;
     const at = `${path}.${name}`;
-    if (type === undefined) report(`${at}: field not declared in schema`);
+    if (type === undefined) report.problem(`${at}: field not declared in schema`);
     else if (value !== undefined) checkValue({ type, value, path: at }, report);
   }
 }
@@ -112,13 +121,16 @@ function checkFields(map: MapType, object: JsonObject, path: string, report: Rep
 function checkItems(list: ListType, items: readonly Json[], path: string, report: Report): void {
   const seen = new Set<string>();
   for (const [index, item] of items.entries()) {
+    for (const [key, value] of list.keyDefaults) {
+      if (isJsonObject(item) && item[key] === undefined) report.defaults?.spendOn(value, key);
+    }
     const name = list.isAtomic ? `i:${String(index)}` : itemName(list, item);
     if (name === undefined) {
-      report(`${path}: element ${String(index)}: ${whyUnnamed(list, item)}`);
+      report.problem(`${path}: element ${String(index)}: ${whyUnnamed(list, item)}`);
       return;
     }
     if (seen.has(name)) {
-      report(`${path}: duplicate entries for key ${elementText(name)}`);
+      report.problem(`${path}: duplicate entries for key ${elementText(name)}`);
     }
     seen.add(name);
     checkValue({ type: list.items, value: item, path: path + elementText(name) }, report);

@@ -1,5 +1,6 @@
 /** The items of a list that is merged, by the names they have in a field set (K55). */
 import { isJsonArray, isJsonObject } from '../machinery/json';
+import { keysIn } from '../machinery/list-keys';
 import type { Json } from '../machinery/object';
 import { keyName, valueName, type FieldSet } from './field-set';
 import type { ListType } from './merge-type';
@@ -16,13 +17,16 @@ export function itemName(list: ListType, item: Json): string | undefined {
     return item === null || isJsonObject(item) || isJsonArray(item) ? undefined : valueName(item);
   }
   if (!isJsonObject(item)) return undefined;
-  const keys: [string, Json][] = [];
-  for (const key of list.keys) {
-    const value = item[key] === null ? null : (item[key] ?? list.defaultOf(key));
-    if (value !== undefined) keys.push([key, value]);
-  }
+  const keys = keysIn(item, list.keys).map((key): readonly [string, Json] => [
+    key,
+    item[key] ?? null,
+  ]);
+  for (const each of list.keyDefaults) if (item[each[0]] === undefined) keys.push(each);
   return keys.length > 0 ? keyName(keys) : undefined;
 }
+
+/** Each of many short lists can have such an item. */
+const keyTexts = new WeakMap<ListType, string>();
 
 /** Kubernetes' message for an item that has no name. */
 export function whyUnnamed(list: ListType, item: Json): string {
@@ -35,7 +39,9 @@ export function whyUnnamed(list: ListType, item: Json): string {
   const start = 'associative list with keys';
   if (item === null) return `${start} may not have a null element`;
   if (!isJsonObject(item)) return `${start} may not have non-map elements`;
-  const names = list.keys.map((key) => JSON.stringify(key)).join(' ');
+  const names = keyTexts.getOrInsertComputed(list, ({ keys }) =>
+    keys.map((key) => JSON.stringify(key)).join(' '),
+  );
   return (
     `${start} has an element that omits all key fields [${names}] ` +
     `(and doesn't have default values for any key fields)`

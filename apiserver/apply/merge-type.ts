@@ -23,8 +23,8 @@ export interface ListType {
   /** The fields that identify an item. If there are none, the list is a set of scalars. */
   readonly keys: readonly string[];
   readonly items: MergeType;
-  /** The default for a key that an item omits; undefined if there is none. */
-  defaultOf(key: string): Json | undefined;
+  /** The defaults for the keys that an item omits. */
+  readonly keyDefaults: readonly (readonly [key: string, value: Json])[];
 }
 
 /** An object with fields, a map, or both. */
@@ -59,7 +59,7 @@ const anything: MergeType = {
     get items() {
       return anything;
     },
-    defaultOf: () => undefined,
+    keyDefaults: [],
   },
   map: anythingMap,
 };
@@ -146,13 +146,17 @@ export class MergeTypes {
     const items = schema.items ?? {};
     const type = schema['x-kubernetes-list-type'] ?? 'atomic';
     const itemType = (): MergeType => this.of(items);
+    const keys = type === 'map' ? (schema['x-kubernetes-list-map-keys'] ?? []) : [];
     return {
       isAtomic: type === 'atomic',
-      keys: type === 'map' ? (schema['x-kubernetes-list-map-keys'] ?? []) : [],
+      keys,
       get items() {
         return itemType();
       },
-      defaultOf: (key) => this.#defaultKey(items, key),
+      keyDefaults: keys.flatMap((key) => {
+        const value = this.#defaultKey(items, key);
+        return value === undefined ? [] : [[key, value] as const];
+      }),
     };
   }
 

@@ -31,7 +31,7 @@ t.test('K74: requests and limits that a container omits are defaulted', (t) => {
     defaultRequest: { cpu: '500m' },
   });
   const given = pod({}, { requests: { cpu: '2' }, limits: { cpu: '3', memory: '1Mi' } });
-  const completed = withDefaults(given, limits);
+  const completed = withDefaults(given, [limits]);
   t.same(
     objectsAt(completed, 'spec', 'containers').map((each) => objectAt(each, 'resources')),
     [
@@ -43,7 +43,37 @@ t.test('K74: requests and limits that a container omits are defaulted', (t) => {
     'kubernetes.io/limit-ranger':
       'LimitRanger plugin set: cpu request for container c0; cpu, memory limit for container c0',
   });
-  t.equal(withDefaults(given, range({ type: 'Pod', default: { cpu: '1' } })), given);
+  t.equal(withDefaults(given, [range({ type: 'Pod', default: { cpu: '1' } })]), given);
+  t.end();
+});
+
+t.test('K74: the first default of a resource wins, and the last addition is noted', (t) => {
+  const ranges = [{ cpu: '1' }, { cpu: '2', memory: '2' }, { memory: '3', given: '3' }].map(
+    (amounts) => range({ type: 'Container', default: amounts }),
+  );
+  const completed = withDefaults(pod({ limits: { given: '0' } }), ranges);
+  t.same(objectAt(objectsAt(completed, 'spec', 'containers')[0], 'resources'), {
+    limits: { given: '0', cpu: '1', memory: '2' },
+  });
+  t.same(completed.metadata.annotations, {
+    'kubernetes.io/limit-ranger': 'LimitRanger plugin set: memory limit for container c0',
+  });
+  t.end();
+});
+
+t.test('all LimitRanges share the limits on defaults, checks and errors', (t) => {
+  const amounts = (prefix: string): JsonObject =>
+    Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`${prefix}${i}`, '1']));
+  const ranges = (field: string, ...prefixes: string[]): KubernetesObject[] =>
+    prefixes.map((prefix) => range({ type: 'Container', [field]: amounts(prefix) }));
+  const bare = (length: number): KubernetesObject => pod(...Array.from({ length }, () => ({})));
+  t.throws(() => withDefaults(bare(801), ranges('default', 'a', 'b')), { code: 413 });
+  t.throws(() => podFaults(bare(101), ranges('max', 'a', 'b')), { message: /100000 errors/ });
+  t.same(podFaults(bare(1000), ranges('max', 'a', 'b'), bare(1000)), []);
+  t.throws(() => podFaults(bare(1001), ranges('max', 'a', 'b'), bare(1001)), {
+    code: 422,
+    message: 'the containers times the bounds of LimitRanges exceed the limit of 1000000',
+  });
   t.end();
 });
 
@@ -92,9 +122,9 @@ t.test('K74: amounts outside the bounds are rejected with the messages of Kubern
   ];
   for (const [limit, containers, faults] of cases) {
     const limits = range({ type: 'Container', ...limit });
-    t.same(podFaults(pod(...containers), limits), faults, JSON.stringify(limit));
+    t.same(podFaults(pod(...containers), [limits]), faults, JSON.stringify(limit));
     t.same(
-      podFaults(pod(...containers), limits, pod(...containers)),
+      podFaults(pod(...containers), [limits], pod(...containers)),
       [],
       'what it had, it may keep',
     );
@@ -113,10 +143,10 @@ t.test("K74: a claim's storage request must be within the bounds", (t) => {
     max: { storage: '2Gi' },
   });
   const about = 'storage usage per PersistentVolumeClaim is';
-  t.same(claimFaults(claim('1Gi'), limits), []);
-  t.same(claimFaults(claim('1Mi'), limits), [`minimum ${about} 1Gi, but request is 1Mi`]);
-  t.same(claimFaults(claim('3Gi'), limits), [`maximum ${about} 2Gi, but request is 3Gi`]);
-  t.same(claimFaults(claim('3Gi'), limits, claim('3Gi')), []);
+  t.same(claimFaults(claim('1Gi'), [limits]), []);
+  t.same(claimFaults(claim('1Mi'), [limits]), [`minimum ${about} 1Gi, but request is 1Mi`]);
+  t.same(claimFaults(claim('3Gi'), [limits]), [`maximum ${about} 2Gi, but request is 3Gi`]);
+  t.same(claimFaults(claim('3Gi'), [limits], claim('3Gi')), []);
   t.end();
 });
 

@@ -19,7 +19,7 @@ export class LimitRanger implements AdmissionPlugin {
   async mutate(attributes: AdmissionAttributes): Promise<KubernetesObject | undefined> {
     const { object: pod, namespace } = attributes;
     if (pod === undefined || !isNewPod(attributes)) return pod;
-    return (await findAll(this.#ranges, namespace)).reduce(withDefaults, pod);
+    return withDefaults(pod, await findAll(this.#ranges, namespace));
   }
 
   async validate(attributes: AdmissionAttributes): Promise<void> {
@@ -28,9 +28,8 @@ export class LimitRanger implements AdmissionPlugin {
     const isClaim = name === 'persistentvolumeclaims' && subresource === '';
     const isPod = isNewPod(attributes) || (name === 'pods' && subresource === 'resize');
     if (object === undefined || !(isClaim || isPod)) return;
-    const faults = (await findAll(this.#ranges, namespace)).flatMap((range) =>
-      (isClaim ? claimFaults : podFaults)(object, range, oldObject),
-    );
+    const ranges = await findAll(this.#ranges, namespace);
+    const faults = (isClaim ? claimFaults : podFaults)(object, ranges, oldObject);
     if (faults.length > 0) throw refusal(attributes, reasonsAsOne(faults));
   }
 }

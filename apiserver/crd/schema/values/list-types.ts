@@ -4,6 +4,7 @@
  */
 import { duplicateField, invalidField, type FieldError } from '../../../machinery/field-error';
 import { canonicalJson, isJsonArray, isJsonObject } from '../../../machinery/json';
+import { keysIn } from '../../../machinery/list-keys';
 import type { Json, JsonObject } from '../../../machinery/object';
 import type { StructuralSchema } from '../../../schema';
 
@@ -82,7 +83,5 @@ function repeated(values: readonly Json[], at: string): readonly FieldError[] {
 function keysOf(schema: StructuralSchema, item: Json): JsonObject {
   if (!isJsonObject(item)) return {};
   const keys = schema['x-kubernetes-list-map-keys'] ?? [];
-  return Object.fromEntries(
-    keys.filter((key) => item[key] !== undefined).map((key) => [key, item[key]]),
-  );
+  return Object.fromEntries(keysIn(item, keys).map((key) => [key, item[key]]));
 }
