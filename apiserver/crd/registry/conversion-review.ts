@@ -1,6 +1,7 @@
 /** ConversionReview: the request, and the checks of a response with Kubernetes' messages. Pure. */
 import type { Work } from '../../../base/async/scheduler';
 import { ConversionError } from '../../conversion';
+import { ValidationAborted } from '../../machinery/error-budget';
 import { fieldErrorsText, withErrorBudget } from '../../machinery/field-error';
 import { textAt, valueAt } from '../../machinery/fields';
 import { isJsonArray, isJsonObject, sameJson, stringifyJson } from '../../machinery/json';
@@ -154,13 +155,19 @@ function stringMapProblem(field: 'labels' | 'annotations', map: Json): string | 
     if (typeof value === 'string') continue;
     return `metadata.${field}[${key}] must be a string, but is ${goType(value)} in converted object`;
   }
-  // The singular is Kubernetes' own.
-  const errors = withErrorBudget(() =>
-    field === 'labels'
-      ? labelErrors(map, 'metadata.labels')
-      : annotationErrors(map, 'metadata.annotation'),
-  );
-  return errors.length === 0 ? undefined : fieldErrorsText(errors);
+  try {
+    // The singular is Kubernetes' own.
+    const errors = withErrorBudget(() =>
+      field === 'labels'
+        ? labelErrors(map, 'metadata.labels')
+        : annotationErrors(map, 'metadata.annotation'),
+    );
+    return errors.length === 0 ? undefined : fieldErrorsText(errors);
+  } catch (error) {
+    // The webhook is at fault, so the client must not get a 422.
+    if (error instanceof ValidationAborted) return error.message;
+    throw error;
+  }
 }
 
 function kindText(object: JsonObject | undefined): string {
