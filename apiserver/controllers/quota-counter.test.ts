@@ -108,3 +108,10 @@ t.test('a terminating Pod counts until its grace period has ended', async (t) =>
   state.nowMs = 2_000;
   t.same(await used(), { cpu: '0' });
 });
+
+t.test('a sum is written in the notation of the objects that remain', async (t) => {
+  const { write, used } = setUp(pod('a', '1G'), pod('b', '1Gi'));
+  t.same(await used(), { cpu: '2073741824' });
+  write('a');
+  t.same(await used(), { cpu: '1Gi' });
+});
