@@ -31,8 +31,8 @@ export function definitionNames({ client, lister, clock }: ControllerContext): C
     async reconcile(name) {
       const definition = definitions.get(name);
       if (definition === undefined) return;
-      const taken = namesOf(definition, objectAt(definition, 'spec', 'names'))
-        .flatMap((each) => holding(each))
+      const asked = namesOf(definition, objectAt(definition, 'spec', 'names'));
+      const taken = [...new Set(asked.flatMap((each) => holding(each)))]
         .filter((other) => other !== definition)
         .map((other) => readNames(acceptedOf(other)));
       const now = formatTime(clock.wallMs());

@@ -89,10 +89,11 @@ export class ObjectCache<T extends StoredObject> implements Lister<T> {
     if (object === undefined) this.#objects.delete(key);
     else this.#objects.set(key, object);
     for (const index of this.#indexes.values()) {
-      const values = object === undefined ? [] : [...index.valuesOf(object)];
+      // An object can have a value for each of thousands of labels.
+      const values = new Set(object === undefined ? [] : index.valuesOf(object));
       // An object keeps its position under a value that it still has.
       for (const value of previous === undefined ? [] : index.valuesOf(previous)) {
-        if (!values.includes(value)) remove(index, value, key);
+        if (!values.has(value)) remove(index, value, key);
       }
       if (object !== undefined) for (const value of values) insert(index, value, key, object);
     }
