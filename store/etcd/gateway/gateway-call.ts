@@ -13,8 +13,8 @@ import {
   type StreamedBody,
   type WebExchange,
 } from '../grpc';
-import { toJson, type Method, type MethodKind } from '../proto';
-import { toGrpcError } from '../refusals';
+import { KV, toJson, type Method, type MethodKind } from '../proto';
+import { refusal, toGrpcError } from '../refusals';
 
 /** The HTTP status for each gRPC code. */
 const STATUSES: Readonly<Record<keyof typeof GRPC_CODES, number>> = {
@@ -63,7 +63,6 @@ export class GatewayCall implements Call<object> {
   readonly #options: GatewayCallOptions;
   /** Undefined for a unary call. */
   readonly #streamed: StreamedBody | undefined;
-  #heldBytes = 0;
   #signal: CallSignal | undefined;
   #onRoom: (() => void) | undefined;
   #receiver: Receiver<object> | undefined;
@@ -135,10 +134,11 @@ export class GatewayCall implements Call<object> {
     else if (this.#isStream) this.#begin().end();
     else {
       // This throws if the response exceeds the string or memory limit. No header is sent yet, so
-      // the caller still gets the error.
+      // the caller still gets the error. Overload would make it repeat a write that was applied.
       const text = JSON.stringify(toJson(this.#method.response, this.#answer));
-      this.memory.take(text.length);
-      this.#heldBytes = text.length;
+      const isRange = this.#method.path === KV.range.path;
+      if (isRange && !this.memory.makeRoom(text.length)) throw refusal('tooManyRequests');
+      this.#exchange.holdResponse(text.length);
       this.meter?.sent(text.length);
       this.#begin({ 'content-length': String(Buffer.byteLength(text)) }).end(text);
     }
@@ -150,7 +150,6 @@ export class GatewayCall implements Call<object> {
     if (!this.#hasEnded) this.meter?.ended('cancelled');
     this.#hasEnded = true;
     this.#isClosed = true;
-    this.memory.hold(-this.#heldBytes);
     this.#signal?.close();
     this.#onRoom?.();
     this.#receiver?.closed();

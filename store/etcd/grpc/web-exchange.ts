@@ -35,6 +35,8 @@ export interface WebExchange {
   readonly memory: MemoryShare;
   /** Prepares a streamed response. `onRoom` is called when it may go on. */
   streamed(onRoom: () => void): StreamedBody;
+  /** Makes a body of this size, which is written at once, count against the memory. */
+  holdResponse(bytes: number): void;
   /** Sends the headers, and returns the stream for the body. */
   respond(status: number, headers: Readonly<Record<string, string>>): Writable;
   /** Calls `run` when the response is complete or the client disconnects. */
@@ -61,6 +63,10 @@ export class Http1Clients {
       headers: request.headers,
       body: request,
       streamed: (onRoom) => streamedOverHttp1(response, client, onRoom),
+      holdResponse: (bytes) => {
+        client.memory.hold(bytes);
+        response.once('close', () => client.memory.hold(-bytes));
+      },
       respond: (status, headers) => response.writeHead(status, { ...headers }),
       onClose: (run) => response.once('close', run),
     };
@@ -118,6 +124,8 @@ export function exchangeOfHttp2(
       body.on('sent', onRoom).once('close', () => outflow.close());
       return { outflow, write: (bytes) => stream.write(bytes) };
     },
+    // The connection counts whatever its streams have queued.
+    holdResponse: () => undefined,
     respond: (status, fields) => {
       stream.respond({ ':status': status, ...responseHeaders, ...fields });
       return body;
