@@ -45,9 +45,9 @@ export const COMPARES_IN_ALL_MAX = 256 * 1024;
 
 /**
  * The messages, or the keys and values, that a member decodes of one request. The largest
- * transaction has fewer, while two bytes of input can become an object of a hundred.
+ * transaction has fewer, at three for each compare. Two bytes of input can become an object of 100.
  */
-export const REQUEST_ITEMS_MAX = 2.5 * COMPARES_IN_ALL_MAX;
+export const REQUEST_ITEMS_MAX = 3.25 * COMPARES_IN_ALL_MAX;
 
 /** A lock's default TTL. A renewal after a third leaves time for a failover in any profile. */
 export const LOCK_TTL_SECONDS = 15;

@@ -3,7 +3,7 @@ import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { MessageBuffer } from '../../../base/protobuf';
 import type { Revision } from '../../kv';
-import { REQUEST_ITEMS_MAX } from '../../limits';
+import { COMPARES_IN_ALL_MAX, REQUEST_ITEMS_MAX } from '../../limits';
 import { readClientFrame, writeClientMessage } from '../../wire/codec/client-codec';
 import { ALL_KEYS, withEtcd } from '../../test-support/etcd-member';
 import { COMPARE_RESULTS, COMPARE_TARGETS, KV, SORT_ORDERS, SORT_TARGETS, toJson } from '../proto';
@@ -101,6 +101,15 @@ t.test(
     await t.rejects(nested(16), /too many operations/);
   },
 );
+
+t.test('a transaction with the most compares, each with three values, is decoded', (t) => {
+  const key = utf8('k');
+  const compare = Array<object>(COMPARES_IN_ALL_MAX).fill({ key, rangeEnd: key, value: key });
+  const bytes = KV.txn.request.encode({ compare });
+  const decoded = KV.txn.request.decode(bytes, { itemsMax: REQUEST_ITEMS_MAX });
+  t.equal(decoded.compare.length, COMPARES_IN_ALL_MAX);
+  t.end();
+});
 
 t.test('decoding stops at more items than any transaction has, in each protocol', async (t) => {
   const { caller, address } = await withEtcd(t);
