@@ -24,7 +24,8 @@ t.test('a connection gets half of the budget, and may finish the response that p
   const greedy = open('greedy', 31);
   const other = open('other');
   greedy.take(MIB);
-  t.throws(() => greedy.take(1), { code: 'STORE_OVERLOADED' });
+  t.throws(() => greedy.take(4097), { code: 'STORE_OVERLOADED' });
+  t.same([greedy.isFull, greedy.makeRoom(4096)], [true, true]);
   greedy.take(8 * MIB, MIB);
   t.same([other.makeRoom(20 * MIB), other.makeRoom(20 * MIB + 1)], [true, false]);
   other.take(20 * MIB);
@@ -57,6 +58,17 @@ t.test('stalled connections are closed, the largest first, and only to make room
   t.same(await closedSoFar(), ['dripping']);
   t.ok(asking.makeRoom(36 * MIB));
   t.same(await closedSoFar(), ['dripping', 'stalled']);
+});
+
+t.test('the time in which the member itself stood still makes no connection stalled', async (t) => {
+  const { clock, open, closedSoFar } = budgetOf(64);
+  open('unserved', 58);
+  const asking = open('asking');
+  clock.stall(2 * STALL_CHECK_MS);
+  clock.advance(0);
+  t.same([asking.makeRoom(10 * MIB), await closedSoFar()], [false, []]);
+  clock.advance(STALL_CHECK_MS);
+  t.same([asking.makeRoom(10 * MIB), await closedSoFar()], [true, ['unserved']]);
 });
 
 t.test('responses that cannot be rejected do not grow without bound', async (t) => {
@@ -142,11 +154,22 @@ t.test('streams are reset only if they are unread while others wait', (t) => {
     }
     return state.resets;
   };
-  t.equal(resetsAfter(1, 7), 6);
+  t.equal(resetsAfter(2, 7), 6);
   t.equal(resetsAfter(100, 6), 0, 'no stream waits');
   t.equal(resetsAfter(100, 7, { isPaused: true }), 0, 'the whole client is paused');
   t.equal(resetsAfter(busyRounds - 1, 7, { sent: quietBytes }), 0, 'the link may be slow');
   t.equal(resetsAfter(busyRounds, 7, { sent: quietBytes }), 2);
+  t.end();
+});
+
+t.test('one round in which either process stood still resets no stream', (t) => {
+  const { clock, state, openUnread } = windowOf();
+  openUnread(7);
+  for (const sentBytes of [0, MIB, 0, MIB]) {
+    state.sentBytes += sentBytes;
+    clock.advance(WINDOW_LIMITS.roundMs);
+  }
+  t.equal(state.resets, 0);
   t.end();
 });
 

@@ -2,8 +2,8 @@
  * The one budget for what a member holds for its clients, over all protocols: partial requests,
  * results being read, and unsent responses and events. Each connection has a share of it.
  *
- * A connection that is over its share gets no more. If the budget itself runs out, connections that
- * do not read are closed, so that they cannot keep the memory from the others.
+ * A connection that is over its share gets only small responses. If the budget itself runs out,
+ * connections that do not read are closed, so that they cannot keep the memory from the others.
  */
 import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
@@ -12,7 +12,7 @@ import { memoryBudget } from './memory-budget';
 
 /** The limits, as parts of the budget. */
 const PARTS = {
-  /** A connection that holds this much gets no further response. */
+  /** A connection that holds this much gets no further large response. */
   share: 1 / 2,
   /** Kept for the connections that hold at most `little`. */
   reserve: 1 / 16,
@@ -21,10 +21,15 @@ const PARTS = {
   ceiling: 3 / 2,
 } as const;
 
+/** A message of this size may pass the share. The limit on a connection's requests bounds those. */
+export const SMALL_BYTES = 4 * 1024;
+
 /** A connection is stalled if it moves less than this part of what it holds in one interval. */
 const PROGRESS_MIN = 1 / 16;
 /** How often progress is judged, while more than the reserve is held. */
 export const STALL_CHECK_MS = 1_000;
+/** A check that is later than this judges no one: the member itself has sent nothing meanwhile. */
+const LATE_CHECK_MS = 250;
 /** Closing a connection that holds less would gain nothing. */
 const STALLED_BYTES_MIN = 64 * 1024;
 
@@ -98,8 +103,10 @@ export class ClientMemory {
     const counts = { bytes: 0, queuedBytes: 0, checkedBytes: 0, movedBytes: 0 };
     const account: Account = { owner, ...counts, isClosed: false };
     this.#accounts.add(account);
+    const hasShareLeft = (ownBytes: number): boolean =>
+      account.bytes - ownBytes < this.#bytesMax * PARTS.share;
     const makeRoom = (bytes: number, ownBytes = 0): boolean =>
-      this.#makeRoom(account, bytes, ownBytes);
+      (bytes + ownBytes <= SMALL_BYTES || hasShareLeft(ownBytes)) && this.#makeRoom(account, bytes);
     const hold = (bytes: number): void => {
       // An upload or a long read goes on. More requests are no progress while responses are unread.
       if (bytes > 0 && account.queuedBytes === 0) account.movedBytes += bytes;
@@ -107,7 +114,7 @@ export class ClientMemory {
     };
     return {
       get isFull() {
-        return !makeRoom(1);
+        return !hasShareLeft(0) || !makeRoom(1);
       },
       makeRoom,
       hold,
@@ -124,9 +131,9 @@ export class ClientMemory {
     };
   }
 
-  #makeRoom(account: Account, bytes: number, ownBytes: number): boolean {
+  #makeRoom(account: Account, bytes: number): boolean {
     const bytesMax = this.#bytesMax;
-    if (account.isClosed || account.bytes - ownBytes >= bytesMax * PARTS.share) return false;
+    if (account.isClosed) return false;
     const holdsLittle = account.bytes + bytes <= bytesMax * PARTS.little;
     const allowedBytes = (holdsLittle ? bytesMax : bytesMax * (1 - PARTS.reserve)) - bytes;
     if (this.#bytes <= allowedBytes) return true;
@@ -158,12 +165,15 @@ export class ClientMemory {
       account.checkedBytes = account.bytes;
       account.movedBytes = 0;
     }
-    this.#cancelCheck = this.#options.clock?.after(STALL_CHECK_MS, () => this.#check()) ?? nothing;
+    const { clock } = this.#options;
+    const lateMs = (clock?.monotonicMs() ?? 0) + STALL_CHECK_MS + LATE_CHECK_MS;
+    this.#cancelCheck =
+      clock?.after(STALL_CHECK_MS, () => this.#check(clock.monotonicMs() > lateMs)) ?? nothing;
   }
 
-  #check(): void {
+  #check(isLate: boolean): void {
     this.#cancelCheck = undefined;
-    const stalled = this.#isNearlyEmpty ? [] : [...this.#accounts].filter(isStalled);
+    const stalled = isLate || this.#isNearlyEmpty ? [] : [...this.#accounts].filter(isStalled);
     this.#stalled = stalled.sort((a, b) => b.bytes - a.bytes);
     this.#checkLater();
   }

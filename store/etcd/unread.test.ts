@@ -1,6 +1,7 @@
 /** Clients that do not read, over each protocol, beside clients that do. */
 import { once } from 'node:events';
 import { connect, type ClientHttp2Stream } from 'node:http2';
+import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { destroyLater } from '../../base/test-support/destroy-later';
@@ -106,6 +107,35 @@ t.test('connections with unread ranges get a share, and are closed for others', 
   clock.advance(2 * STALL_CHECK_MS);
   t.equal((await caller.ask(KV.range, BIG)).kvs.length, 24);
   await closed;
+});
+
+t.test('a connection above its share still has its small requests served', async (t) => {
+  const { call } = (await withValues(t, 70)).newConnection();
+  t.equal(await statusOf(call(KV.range, BIG)), '0');
+  t.equal(await statusOf(call(KV.range, { key: utf8('big/1') })), '8');
+  t.equal(await statusOf(call(KV.range, { key: utf8('small') })), '0');
+  t.equal(await statusOf(call(KV.range, { ...BIG, keysOnly: true, limit: 5 })), '0');
+});
+
+t.test('a write over JSON that was applied does not get the status of overload', async (t) => {
+  const { call, post } = (await withValues(t, 70)).newConnection();
+  t.equal(await statusOf(call(KV.range, BIG)), '0');
+  const body = JSON.stringify({ key: btoa('big/1'), prev_kv: true });
+  t.match(await once(post('/v3/kv/put', 'application/json', body), 'response'), [
+    { ':status': 200 },
+  ]);
+});
+
+t.test('a JSON response counts once, and a range without room for it is rejected', async (t) => {
+  const { memory, put, newConnection } = await withValues(t, 80);
+  const body = JSON.stringify({ key: btoa('big/'), range_end: btoa('big0') });
+  const ask = () => newConnection().post('/v3/kv/range', 'application/json', body);
+  const stream = ask();
+  t.match(await once(stream, 'response'), [{ ':status': 200 }]);
+  t.equal(Math.round(memory.bytes / MIB), 27);
+  t.match(JSON.parse(await text(stream)), { count: '80' });
+  for (let i = 80; i < 100; i++) await put(`big/${i}`);
+  t.match(await once(ask(), 'response'), [{ ':status': 429 }]);
 });
 
 t.test('the pages of unread range streams count too', async (t) => {

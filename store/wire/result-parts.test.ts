@@ -5,6 +5,7 @@ import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Link, Network } from '../../base/ports/network';
 import { MessageBuffer } from '../../base/protobuf';
+import { ClientMemory } from '../client-memory';
 import { startCluster } from '../client/values/test-support';
 import type { KeyValue, Operation, Revision, Txn, TxnResult } from '../kv';
 import { withLocalKeys } from '../replica/leases/leader-leases';
@@ -234,6 +235,30 @@ t.test('a write whose result was dropped is repeated under its id', async (t) =>
     [3, true],
   ]);
 });
+
+t.test(
+  'a client of the last release is never told that an applied write was rejected',
+  async (t) => {
+    const world = new World(t.name);
+    const { kv } = await world.store();
+    let applied = 0;
+    const txn: ServedStore['txn'] = () => {
+      applied += 1;
+      return Promise.resolve(deletionOf([pairOf('k', MIB)]));
+    };
+    await world.serve('a', double(kv, { txn }), {
+      memory: new ClientMemory({ bytesMax: 8 * MIB }),
+    });
+    const old = world.client(['a'], asLastRelease);
+    await world.run(old.grantLease(100));
+    world.network.clog('a', 'client1');
+    const all = Promise.all(Array.from({ length: 8 }, () => old.txn(TAKE_ALL)));
+    await world.simulator.runFor(100);
+    world.network.heal();
+    await world.run(all);
+    t.equal(applied, 8, 'no result was dropped, which that release takes for a rejection');
+  },
+);
 
 t.test('the keys of a lease are those of one revision', async (t) => {
   const world = new World(t.name);

@@ -27,6 +27,8 @@ export const WINDOW_LIMITS = {
   roundMs: 1_000,
   /** A connection that sends less in a round is not what holds its streams up. */
   quietBytes: 32 * 1024,
+  /** A pause of either process can make one round quiet. The next begins when both run again. */
+  quietRounds: 2,
   /** On a busier connection, a stream may be slow for lack of bandwidth, and gets more rounds. */
   busyRounds: 15,
 } as const;
@@ -81,6 +83,8 @@ export class StreamWindow {
   readonly #newcomers = new Set<Stream>();
   #bytes = 0;
   #cancelRound: Cancel | undefined;
+  /** How many rounds in a row were quiet while streams waited. */
+  #quietRounds = 0;
 
   /** Without a `transport`, no stream is reset. */
   constructor(memory: Pick<MemoryShare, 'isFull'>, transport?: Transport) {
@@ -183,14 +187,17 @@ export class StreamWindow {
       if (isCancelled) return;
       this.#cancelRound = clock.after(roundMs, () => {
         this.#cancelRound = undefined;
-        if (this.#hasLine) this.#endRound(sentBytes() - sentBefore < quietBytes);
+        const isQuiet = this.#hasLine && sentBytes() - sentBefore < quietBytes;
+        this.#quietRounds = isQuiet ? this.#quietRounds + 1 : 0;
+        if (this.#hasLine) this.#endRound();
       });
     });
   }
 
-  #endRound(isQuiet: boolean): void {
-    const { busyRounds, bytesMax } = WINDOW_LIMITS;
-    const roundsMin = isQuiet ? 1 : busyRounds;
+  #endRound(): void {
+    const { quietRounds, busyRounds, bytesMax } = WINDOW_LIMITS;
+    const isQuiet = this.#quietRounds >= quietRounds;
+    const roundsMin = isQuiet ? quietRounds : busyRounds;
     const unread = [...this.#holding].filter(({ idleRounds }) => idleRounds >= roundsMin);
     // If the link is merely slow, the oldest messages must still get through.
     const keptBytes = isQuiet ? 0 : bytesMax / 2;

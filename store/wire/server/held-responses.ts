@@ -5,7 +5,7 @@
  */
 import type { Link } from '../../../base/ports/network';
 import { pairBytes, txnAnswerBytes } from '../../answer-size';
-import type { MemoryShare } from '../../client-memory';
+import { SMALL_BYTES, type MemoryShare } from '../../client-memory';
 import { storeError, type StoreError } from '../../errors';
 import { STORE_LIMITS } from '../../limits';
 import { WIRE_LIMITS } from '../flow-control';
@@ -19,8 +19,6 @@ const LINK_BYTES_MAX = 4 * WIRE_LIMITS.linkBufferedBytesMax;
 
 /** A link reports no drain below this backlog, so it is not counted. */
 const IDLE_LINK_BYTES = 64 * 1024;
-/** A smaller response is never dropped. The limit on a connection's requests bounds those. */
-const SMALL_BYTES = 4 * 1024;
 /** Counting a result stops here, where no budget has room for it. */
 const COUNTED_BYTES_MAX = 1024 * 1024 * 1024;
 
@@ -68,11 +66,12 @@ export class HeldResponses {
 
   /**
    * Calls `write` once the link has room, and all earlier responses are written: with the response,
-   * or with {@link resultDropped}. One that completes a list in parts is never dropped.
+   * or with {@link resultDropped}. One that completes a list in parts is never dropped. Nor is one
+   * for a client that does not know that error, which would report an applied write as rejected.
    */
-  add(response: Response, write: (response: Response) => void): void {
-    const isLastPart = 'offset' in response && response.offset > 0;
-    const isDropped = !isLastPart && this.isFull && bytesOf(response) > SMALL_BYTES;
+  add(response: Response, knowsDrops: boolean, write: (response: Response) => void): void {
+    const mayDrop = knowsDrops && !('offset' in response && response.offset > 0);
+    const isDropped = mayDrop && this.isFull && bytesOf(response) > SMALL_BYTES;
     this.#enqueue(isDropped ? resultDropped() : response, write);
   }
 

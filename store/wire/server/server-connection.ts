@@ -246,10 +246,10 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       this.#steer();
       if (this.#requests === 0) this.#context.onIdle();
     };
-    const maySplit = this.#screen.acceptsParts && !(answer instanceof Error);
-    const split = maySplit ? splitResult(answer) : undefined;
+    const { acceptsParts } = this.#screen;
+    const split = acceptsParts && !(answer instanceof Error) ? splitResult(answer) : undefined;
     if (this.#isClosed) finish(answer);
-    else if (split === undefined) this.#held.add(answer, finish);
+    else if (split === undefined) this.#held.add(answer, acceptsParts, finish);
     else this.#split.add(split, { writePart: (part) => this.write(id, part, trace), finish });
   }
 
