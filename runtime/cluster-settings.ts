@@ -32,6 +32,16 @@ export const UP_SETTINGS = {
   restart: { kind: 'switch', help: 'do not restart processes that exit', default: true },
 } as const satisfies Settings;
 
+/** The API server of `keelson serve`. */
+export const MACHINE_SETTINGS = {
+  apiservers: { ...UP_SETTINGS.apiservers, max: 1 },
+  apiListen: {
+    kind: 'text',
+    help: "API server's listen address, if not the advertised one",
+    format: 'address',
+  },
+} as const satisfies Settings;
+
 /** Where clients reach the API servers of `up` and `run`. */
 export const SERVING_SETTINGS = {
   kubeconfig: { kind: 'file', help: 'kubeconfig file to write (default: in the data directory)' },
@@ -75,8 +85,12 @@ export const BACKUP_SETTINGS = {
   },
 } as const satisfies Settings;
 
-/** What ends the flags of encryption and audit, which the data directory remembers. */
-export const FILE_OFF_SETTINGS = {
+/** What removes settings that the data directory remembers. */
+export const FORGET_SETTINGS = {
+  forget: {
+    kind: 'list',
+    help: 'comma-separated settings to remove from keelson-settings.json, such as quota-bytes',
+  },
   encryption: {
     kind: 'switch',
     help: 'forget the --encryption-provider-config of earlier starts',

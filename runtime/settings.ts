@@ -205,10 +205,7 @@ export function runsImages(options: GivenOptions<typeof IMAGE_SETTINGS>): boolea
 /** The size in megabytes at which an audit log is rotated. */
 export const DEFAULT_AUDIT_LOG_MAXSIZE = 100;
 
-/**
- * Encryption at rest and the audit log. `up` and `serve` remember these flags, so none has a
- * `default`, which could not be told from a given value.
- */
+/** Encryption at rest and the audit log. */
 export const FILE_SETTINGS = {
   encryptionProviderConfig: {
     kind: 'file',

@@ -1,6 +1,5 @@
 /** Flags of an API server; `keelson up` and `serve` hand them on to each of their own. */
 import type { Option } from 'commander';
-import type { FILE_OFF_SETTINGS } from '../../runtime/cluster-settings';
 import { EXTERNAL_AUTH_SETTINGS } from '../../runtime/external-auth-settings';
 import {
   ACCESS_SETTINGS,
@@ -16,15 +15,13 @@ export function imageOptions(): readonly Option[] {
   return flagsOf(IMAGE_SETTINGS).map((option) => option.implies({ workloads: true }));
 }
 
-/** The flags of an API server, by their heading in the help. `offFlags` are a supervisor's. */
-export function apiOptionGroups(
-  offFlags: Partial<typeof FILE_OFF_SETTINGS> = {},
-): Readonly<Record<string, readonly Option[]>> {
+/** The flags of an API server, by their heading in the help. */
+export function apiOptionGroups(): Readonly<Record<string, readonly Option[]>> {
   return {
     Workloads: flagsOf(WORKLOAD_SETTINGS),
     Access: flagsOf(ACCESS_SETTINGS),
     'Identity providers and webhooks': flagsOf(EXTERNAL_AUTH_SETTINGS),
     'API features': flagsOf(FEATURE_SETTINGS),
-    'Encryption and audit': flagsOf({ ...FILE_SETTINGS, ...offFlags }),
+    'Encryption and audit': flagsOf(FILE_SETTINGS),
   };
 }

@@ -1,5 +1,6 @@
 /** Flags that others make ineffective. They get a warning, since the server runs without them. */
 import { flagOf, type GivenOptions, type Settings } from '../../base/arguments/settings';
+import { MACHINE_SETTINGS } from '../../runtime/cluster-settings';
 import { API_SETTINGS } from '../../runtime/settings';
 import { MEMBER_SETTINGS } from '../../runtime/store-settings';
 
@@ -21,7 +22,7 @@ export function unusedServeFlags(
   flags: GivenOptions<typeof API_SETTINGS> & { readonly apiservers: number },
 ): string | undefined {
   if (flags.apiservers > 0) return undefined;
-  const table: Settings = { apiListen: { kind: 'text', help: '' }, ...API_SETTINGS };
+  const table: Settings = { apiListen: MACHINE_SETTINGS.apiListen, ...API_SETTINGS };
   return warningOf('--apiservers is 0', table, flags);
 }
 

@@ -24,8 +24,6 @@ export interface ClusterInfo {
   readonly processes: readonly SupervisedProcess[];
   /** A line about the scheduled backups. Absent if the cluster can have none. */
   readonly backups?: string;
-  /** Lines about encryption at rest and the audit log. */
-  readonly apiFiles: readonly string[];
   /** Undefined without API servers. With several, `url` is that of the front port. */
   readonly api: { readonly url: string; readonly kubeconfig: string } | undefined;
 }

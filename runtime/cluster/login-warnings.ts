@@ -38,6 +38,6 @@ export function droppedLoginWarnings(dataDir: string, options: Partial<AccessOpt
   if (dropped.length === 0) return [];
   return [
     `WARNING: the previous start had ${dropped.join(', ')}. Login flags are not stored: ` +
-      'restart with them if users still depend on them.',
+      'if users still depend on them, restart with them, or add them to keelson-settings.json.',
   ];
 }

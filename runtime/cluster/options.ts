@@ -1,15 +1,10 @@
 /** A supervised cluster's options, and the addresses and names derived from them. */
 import { isIPv6 } from 'node:net';
-import { defaultsOf, type GivenOptions, type OptionsOf } from '../../base/arguments/settings';
+import { defaultsOf, type OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { formatAddress, parseAddress, type HostPort } from '../../base/node';
 import type { BackupOptions } from './backups/options';
-import {
-  LOG_SETTINGS,
-  type FILE_OFF_SETTINGS,
-  type SERVING_SETTINGS,
-  type UP_SETTINGS,
-} from '../cluster-settings';
+import { LOG_SETTINGS, type SERVING_SETTINGS, type UP_SETTINGS } from '../cluster-settings';
 import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
 import type { LogOptions, DataOptions, SlowOptions } from '../options';
 import { API_SETTINGS } from '../settings';
@@ -17,7 +12,6 @@ import { API_SETTINGS } from '../settings';
 /** Options of a supervised cluster; `keelson up` has a flag for each. */
 export type ClusterOptions = OptionsOf<typeof UP_SETTINGS & typeof SERVING_SETTINGS> &
   OptionsOf<typeof API_SETTINGS> &
-  GivenOptions<typeof FILE_OFF_SETTINGS> &
   LogOptions &
   DataOptions &
   SlowOptions &

@@ -10,6 +10,7 @@ import { builtPath } from '../../base/node/package-info';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { auditWarning } from '../apiserver/audit-options';
+import { planBackups, type BackupPlan } from './backups/backup-plan';
 import type { RunningBackups } from './backups/start-backups';
 import { startPlannedBackups } from './backups/start-planned';
 import {
@@ -53,7 +54,6 @@ import {
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
 import { reserveApiPorts, reserveReplicaPorts } from './replica-ports';
 import { lockIdentity, publishAddresses } from './separate-copy';
-import { planStart, type StartPlan } from './start-plan';
 import { etcdAccess, UpFileWriter } from './up-file';
 import { UpMembers } from './up-members';
 
@@ -86,14 +86,15 @@ export async function prepareCluster(
   const { nodeArgs = [builtPath('bin/keelson.ts')], profile } = host;
   const warn = (message: string): void => host.log?.(`warning: ${message}`);
   checkProcessOptions(options, warn);
-  const plan = planStart(options);
-  const warning = auditWarning(plan.options);
+  const plan = planBackups(options.dataDir, options);
+  const warning = auditWarning(options);
   if (warning !== undefined) warn(warning);
   const paths = dataPaths(options.dataDir);
   makeDataDirectory(paths);
   const lock = await takeDirectory(paths);
   try {
-    const context = { options: plan.options, paths, directoryId: lock.held.id, nodeArgs, profile };
+    const planned = { ...options, backupDir: plan.schedule?.directory };
+    const context = { options: planned, paths, directoryId: lock.held.id, nodeArgs, profile };
     const cluster = new SupervisedCluster({ ...context, plan }, lock, host);
     await cluster.prepare();
     // The owner's own `close` reports a failure.
@@ -105,7 +106,7 @@ export async function prepareCluster(
   }
 }
 
-type PlannedContext = ClusterContext & { readonly plan: StartPlan };
+type PlannedContext = ClusterContext & { readonly plan: BackupPlan };
 
 class SupervisedCluster implements Cluster {
   readonly lost: Promise<never>;
@@ -209,7 +210,7 @@ class SupervisedCluster implements Cluster {
     this.#members?.watch();
     this.#watchCertificates(renewKubeconfig);
     this.#backups = startPlannedBackups({
-      plan: this.#context.plan.backups,
+      plan: this.#context.plan,
       paths: this.#paths,
       clock: this.#clock,
       log: (_level, line) => this.#log(line),
@@ -376,8 +377,7 @@ class SupervisedCluster implements Cluster {
       clusterId: this.#cluster.clusterId,
       dataDir: this.#paths.root,
       processes: this.#supervisor.processes,
-      ...(this.#etcd === undefined && { backups: this.#context.plan.backups.summary }),
-      apiFiles: this.#context.plan.apiFiles.summary,
+      ...(this.#etcd === undefined && { backups: this.#context.plan.summary }),
       api:
         address === undefined ? undefined : { url: apiUrl(address), kubeconfig: this.#kubeconfig },
     };

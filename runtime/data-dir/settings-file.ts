@@ -8,6 +8,7 @@
  */
 import { realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../base/arguments/check-fields';
 import { isTypoOf } from '../../base/arguments/typos';
 import { hexDigest } from '../../base/digest';
@@ -27,24 +28,30 @@ interface Place {
 
 interface SettingsFile {
   readonly flags: StoredFlags;
-  /** The directory that the file was first written in. */
+  /** The directory in which backups were first scheduled. */
   readonly origin?: Place;
 }
 
 /** What a data directory remembers. */
 export interface StoredSettings {
   readonly flags: StoredFlags;
+  /** The file's other top-level keys. */
+  readonly others: readonly string[];
   /** Set if the directory was copied or moved with its settings. It differs for each copy. */
   readonly copyId?: string;
 }
 
+/** Stores a start's flags in the locked data directory. Returns what undoes that if it fails. */
+export type RememberSettings = (warn: (line: string) => void) => () => void;
+
 /** A missing directory or file has no flags. */
 export function readStoredSettings(dataDir: string): StoredSettings {
-  const { flags, origin } = readSettingsFile(dataDir);
-  if (origin === undefined) return { flags };
+  const { flags, origin, ...rest } = readSettingsFile(dataDir);
+  const others = Object.keys(rest);
+  if (origin === undefined) return { flags, others };
   const { path, inode } = placeOf(dataDir);
-  if (path === origin.path && inode === origin.inode) return { flags };
-  return { flags, copyId: hexDigest('sha256', `${inode} ${path}`).slice(0, 16) };
+  if (path === origin.path && inode === origin.inode) return { flags, others };
+  return { flags, others, copyId: hexDigest('sha256', `${inode} ${path}`).slice(0, 16) };
 }
 
 /**
@@ -68,14 +75,17 @@ export function readFlag<T>(
 /** Sets flags, and removes those that are undefined. Writes nothing if that changes none. */
 export function storeFlags(dataDir: string, changes: StoredFlags): void {
   const before = readSettingsFile(dataDir);
-  if (Object.entries(changes).every(([name, value]) => before.flags[name] === value)) return;
-  const { origin = placeOf(dataDir) } = before;
+  const isSame = ([name, value]: [string, unknown]): boolean =>
+    isDeepStrictEqual(before.flags[name], value);
+  // Also if a user has put the schedule into the file.
+  const { origin = changes['backup-dir'] === undefined ? undefined : placeOf(dataDir) } = before;
+  if (origin === before.origin && Object.entries(changes).every(isSame)) return;
   const after = { ...before, flags: { ...before.flags, ...changes }, origin };
   writePrivateFile(join(dataDir, SETTINGS_FILE), `${JSON.stringify(after, undefined, 2)}\n`);
 }
 
 /** The error for a file that cannot be used. Ignoring it would drop its settings without a word. */
-function invalidSettings(dataDir: string, reason: string): CommandError {
+export function invalidSettings(dataDir: string, reason: string): CommandError {
   return new CommandError(
     `${join(dataDir, SETTINGS_FILE)} is invalid (${reason}). Correct it, or delete it and pass ` +
       'its flags again.',
@@ -92,8 +102,9 @@ function readSettingsFile(dataDir: string): SettingsFile {
     throw invalidSettings(dataDir, (error as Error).message);
   }
   const { flags, origin = {} } = (value ?? {}) as Partial<Record<keyof SettingsFile, unknown>>;
-  if (isRecord(flags) && isRecord(origin)) return value as SettingsFile;
-  throw invalidSettings(dataDir, '"flags" and "origin" must be objects');
+  if (!isRecord(flags)) throw invalidSettings(dataDir, 'expected { "flags": { NAME: VALUE } }');
+  if (!isRecord(origin)) throw invalidSettings(dataDir, '"origin" must be an object');
+  return value as SettingsFile;
 }
 
 function placeOf(directory: string): Place {

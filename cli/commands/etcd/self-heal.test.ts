@@ -111,7 +111,7 @@ t.test('keelson up heals a replica, and starts again without the flag', async (t
   );
   t.notMatch(cluster.output, /was removed/, 'the supervisor leaves it alone');
   await cluster.stop();
-  await cluster.up(['--apiservers=0']);
+  await cluster.up(['--apiservers=0', '--forget=self-heal']);
   t.equal((await cluster.wholeStatus()).length, 3);
   t.match((await cluster.kv('get', 'a')).stdout, /kept/);
 });

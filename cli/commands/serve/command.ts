@@ -3,8 +3,9 @@ import type { Command } from 'commander';
 import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
 import {
   BACKUP_SETTINGS,
-  FILE_OFF_SETTINGS,
+  FORGET_SETTINGS,
   LOG_SETTINGS,
+  MACHINE_SETTINGS,
 } from '../../../runtime/cluster-settings';
 import {
   REPLICA_NETWORK_SETTINGS,
@@ -12,7 +13,6 @@ import {
   SLOW_SETTINGS,
 } from '../../../runtime/store-settings';
 import { apiOptionGroups } from '../../flags/api-flags';
-import { address, wholeNumber } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
 
@@ -29,26 +29,17 @@ export function registerServe(program: Command): void {
       '--data-dir <dir>',
       "this machine's bundle from keelson init; also holds its data",
     )
-    .option(
-      '--apiservers <n>',
-      'number of API servers; 0 runs only the store',
-      wholeNumber(0, 1),
-      1,
-    )
-    .option(
-      '--api-listen <host:port>',
-      "API server's listen address, if not the advertised one",
-      address,
-    )
     .action(async (flags: MachineOptions) => {
       const { runServe } = require('./serve') as typeof import('./serve');
-      await runServe(flags);
+      await runServe(flags, (name) => command.getOptionValueSource(name) === 'cli');
     });
+  for (const option of flagsOf(MACHINE_SETTINGS)) command.addOption(option);
   addOptionGroups(command, {
     Replica: flagsOf(REPLICA_NETWORK_SETTINGS),
+    'Remembered settings': flagsOf(FORGET_SETTINGS),
     Backups: flagsOf(BACKUP_SETTINGS),
     'Quota, history and format': flagsOf(DATA_SETTINGS),
-    ...apiOptionGroups(FILE_OFF_SETTINGS),
+    ...apiOptionGroups(),
     Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
   });
 }

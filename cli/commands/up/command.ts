@@ -2,7 +2,7 @@
 import { Option, type Command } from 'commander';
 import {
   BACKUP_SETTINGS,
-  FILE_OFF_SETTINGS,
+  FORGET_SETTINGS,
   LOG_SETTINGS,
   SERVING_SETTINGS,
   UP_SETTINGS,
@@ -23,7 +23,8 @@ export function registerUp(program: Command): void {
     .description(
       'Run a local cluster.\n\n' +
         'Starts replicas and API servers, restarts any that exit, and writes a kubeconfig. Stop ' +
-        'it with Ctrl-C, SIGTERM or keelson down; data persists across runs.',
+        'it with Ctrl-C, SIGTERM or keelson down; data persists across runs. The data directory ' +
+        'remembers most flags in keelson-settings.json, but none that widens access.',
     )
     .option('-d, --detach', 'run in the background, and return once the cluster is ready')
     .addHelpText(
@@ -34,7 +35,10 @@ export function registerUp(program: Command): void {
     )
     .action(async (flags: UpFlags) => {
       const { runUp } = require('./up') as typeof import('./up');
-      await runUp(flags.memory === true ? withPullVariable(flags) : flags);
+      await runUp(
+        flags.memory === true ? withPullVariable(flags) : flags,
+        (name) => command.getOptionValueSource(name) === 'cli',
+      );
     });
   const tied = new Option(
     '--exit-on-stdin-close',
@@ -44,9 +48,10 @@ export function registerUp(program: Command): void {
   for (const option of options) command.addOption(option);
   addOptionGroups(command, {
     'In memory': memoryOptions(),
+    'Remembered settings': flagsOf(FORGET_SETTINGS),
     Backups: flagsOf(BACKUP_SETTINGS),
     'Quota, history and format': flagsOf(DATA_SETTINGS),
-    ...apiOptionGroups(FILE_OFF_SETTINGS),
+    ...apiOptionGroups(),
     'External etcd': flagsOf(STORAGE_SETTINGS),
     Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
   });
@@ -58,7 +63,7 @@ function memoryOptions(): readonly Option[] {
     ...DATA_SETTINGS,
     ...SLOW_SETTINGS,
     ...BACKUP_SETTINGS,
-    ...FILE_OFF_SETTINGS,
+    ...FORGET_SETTINGS,
   });
   return [
     new Option(

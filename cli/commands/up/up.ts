@@ -2,6 +2,7 @@
 import { CommandError, describeFailure } from '../../../base/failure';
 import { serverArguments } from '../../../base/node/inheritance';
 import { packageVersion } from '../../../base/node/package-info';
+import { apiFileSummary } from '../../../runtime/cluster/api-file-summary';
 import type { ClusterInfo } from '../../../runtime/cluster/cluster';
 import { droppedLoginWarnings, providerWarnings } from '../../../runtime/cluster/login-warnings';
 import type { ClusterOptions } from '../../../runtime/cluster/options';
@@ -12,6 +13,8 @@ import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluste
 import type { ImageOptions } from '../../../runtime/options';
 import { runsImages } from '../../../runtime/settings';
 import { quoteForShell } from '../../../base/encoding/shell';
+import { planSettings, type SettingsPlan } from '../../flags/remembered/plan-settings';
+import { STORABLE } from '../../flags/remembered/rules';
 import { exitAtOnce, hasHungFileCall } from '../../hung-exit';
 import { serverOutput } from '../../output/server-output';
 import { undecodableLines } from '../../output/undecodable';
@@ -27,7 +30,7 @@ export interface UpFlags extends MemoryClusterOptions, ImageOptions, StopFlags {
 }
 
 /** Runs the cluster in this process, or with `--detach` in a background process. */
-export async function runUp(flags: UpFlags): Promise<void> {
+export async function runUp(flags: UpFlags, isGiven: (name: string) => boolean): Promise<void> {
   if (flags.manifests !== undefined && flags.memory !== true) {
     throw new CommandError(
       '--manifests requires --memory. Use kubectl apply on a durable cluster.',
@@ -41,13 +44,19 @@ export async function runUp(flags: UpFlags): Promise<void> {
   if (flags.exitOnStdinClose === true && flags.manifests?.includes('-') === true) {
     throw new CommandError('--manifests - cannot be used with --exit-on-stdin-close. Use a file.');
   }
+  const plan = (): SettingsPlan<UpFlags> => {
+    const settings = planSettings(STORABLE.up, flags, isGiven);
+    settings.check(checkProcessOptions);
+    return settings;
+  };
   if (flags.detach === true && !isDetached()) {
     // Wrong flags must not leave a directory with a log behind.
-    checkProcessOptions(flags);
+    if (flags.memory === true) checkProcessOptions(flags);
+    else plan();
     return startDetached(flags.dataDir);
   }
   try {
-    if (flags.memory !== true) await supervise(flags);
+    if (flags.memory !== true) await supervise(plan());
     else await (require('./memory') as typeof import('./memory')).serveFromMemory(flags);
   } catch (error) {
     reportStart({ kind: 'failed', message: describeFailure(error) });
@@ -56,7 +65,8 @@ export async function runUp(flags: UpFlags): Promise<void> {
 }
 
 /** The first signal stops it gracefully; a second one kills its processes. */
-async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
+async function supervise(settings: SettingsPlan<ClusterOptions & StopFlags>): Promise<void> {
+  const flags = settings.options;
   const startMs = performance.now();
   const out = serverOutput((count) => `(${count} lines dropped: stdout is blocked)`);
   const log = (line: string): void => {
@@ -65,6 +75,7 @@ async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
   };
   const nodeArgs = serverArguments();
   const cluster = await prepareCluster(flags, { log, nodeArgs });
+  const undoSettings = settings.remember(log);
   let signals = 0;
   let outlivesParent = false;
   const stopRequested = new Promise<undefined>((resolve) => {
@@ -77,10 +88,14 @@ async function supervise(flags: ClusterOptions & StopFlags): Promise<void> {
     onStopRequest(flags, stop, () => outlivesParent);
   });
   try {
-    const info = await Promise.race([cluster.start(), stopRequested, cluster.lost]);
+    const started = cluster.start().catch((error: unknown) => {
+      undoSettings();
+      throw error;
+    });
+    const info = await Promise.race([started, stopRequested, cluster.lost]);
     if (info === undefined) return;
     const elapsedMs = performance.now() - startMs;
-    for (const line of banner(info, flags, elapsedMs, await warningsOf(info, flags))) log(line);
+    for (const line of banner(info, settings, elapsedMs, await warningsOf(info, flags))) log(line);
     outlivesParent = isDetached();
     reportStart({ kind: 'ready' });
     await Promise.race([stopRequested, cluster.lost]);
@@ -113,7 +128,7 @@ async function warningsOf({ api, dataDir }: ClusterInfo, flags: ClusterOptions):
 
 function* banner(
   info: ClusterInfo,
-  flags: ClusterOptions,
+  { options: flags, ...settings }: SettingsPlan<ClusterOptions>,
   elapsedMs: number,
   warnings: readonly string[],
 ): Generator<string> {
@@ -125,7 +140,9 @@ function* banner(
   }
   if (flags.etcdServers !== undefined) yield `  storage: etcd at ${flags.etcdServers.join(' ')}`;
   if (info.backups !== undefined) yield info.backups;
-  yield* info.apiFiles;
+  yield* apiFileSummary(flags);
+  yield* settings.summary;
+  for (const line of settings.warnings) yield `WARNING: ${line}`;
   if (info.api === undefined) {
     yield `Ready in ${seconds} s, without an API server. ${stop} to stop.`;
     return;

@@ -344,6 +344,23 @@ t.test('bad input gets a one-sentence error that names it', async (t) => {
   for (const flag of ['--replicas', '--data-dir', '--tls-san']) t.match(help.stdout, flag);
 });
 
+t.test('a plain start has the settings of the last one that succeeded', async (t) => {
+  const policy = '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}';
+  const root = t.testdir({ policy });
+  const audit = [`--audit-policy-file=${root}/policy`, `--audit-log-path=${root}/audit.log`];
+  const once = ['--replicas=1', '--enable-faults'];
+  const cluster = await ProcessCluster.start([...once, ...audit]);
+  t.teardown(() => cluster.destroy());
+  t.match(cluster.output, 'For this start only: --enable-faults.');
+  await cluster.stop();
+  await t.rejects(cluster.up(['--no-audit-log', '--kubernetes-version=1.32']), /1\.32/);
+  await cluster.up();
+  t.match(cluster.output, `Audit log: to ${root}/audit.log`);
+  const flags = await cluster.kubectl().ok(['get', '--raw', '/flagz']);
+  t.match(flags, `${root}/audit.log`);
+  t.notMatch(flags, /enable-faults\W+true/);
+});
+
 t.test('it warns of an untrusted provider, and once of dropped login flags', async (t) => {
   const provider = await WebhookServer.start();
   t.teardown(() => provider.close());

@@ -61,6 +61,15 @@ t.test('each copy of a directory goes on under a name of its own (S92)', (t) => 
   t.end();
 });
 
+t.test('a copy is recognized if the schedule was written by hand', (t) => {
+  const settings = JSON.stringify({ flags: { 'backup-dir': '/backups' } });
+  const root = t.testdir({ data: { [SETTINGS_FILE]: settings } });
+  t.notOk(start(join(root, 'data')).copyId);
+  cpSync(join(root, 'data'), join(root, 'copy'), { recursive: true });
+  t.ok(start(join(root, 'copy')).copyId);
+  t.end();
+});
+
 t.test('an edited file is obeyed, and an invalid one stops the start', (t) => {
   const dataDir = t.testdir();
   const file = join(dataDir, SETTINGS_FILE);

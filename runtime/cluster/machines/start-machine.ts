@@ -8,10 +8,12 @@ import { formatAddress, type HeldDirectory, type HostPort } from '../../../base/
 import { delay } from '../../../base/ports/clock';
 import { storeError } from '../../../store';
 import { createKvClient } from '../../../store/wire';
+import { apiFileSummary } from '../api-file-summary';
+import { planBackups } from '../backups/backup-plan';
 import { startPlannedBackups } from '../backups/start-planned';
 import { reachable } from '../options';
 import { checkProcessOptions, takeDirectory } from '../preparation';
-import { planStart } from '../start-plan';
+import type { RememberSettings } from '../../data-dir/settings-file';
 import { updateClusterFile, type DataPaths } from '../../data-dir/data-directory';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../../service';
 import { openStoreAccess } from '../../client/store-access';
@@ -36,29 +38,34 @@ export function startMachine(
   options: MachineOptions,
   nodeArgs: readonly string[],
   context: ServiceContext,
+  remember: RememberSettings,
 ): Promise<RunningService> {
   const machine = machineContext(options, nodeArgs);
-  return startService(context.logger, (defer) => assemble(machine, context, defer));
+  return startService(context.logger, (defer) => assemble(machine, context, defer, remember));
 }
 
 async function assemble(
   given: MachineContext,
   context: ServiceContext,
   defer: Defer,
+  remember: RememberSettings,
 ): Promise<Omit<RunningService, 'close'>> {
   const { paths } = given;
   // Before the lock, which would leave a file in a directory that is no bundle.
   checkBundle(paths, context.clock.wallMs());
-  checkProcessOptions(given.options, (message) => context.logger.warn(message));
+  const warn = (message: string): void => context.logger.warn(message);
+  checkProcessOptions(given.options, warn);
   const lock = await takeDirectory(paths, 'serve');
   defer(() => lock.release());
   const { held } = lock;
   defer(() => held.confirm());
   const member = checkBundle(paths, context.clock.wallMs());
-  const plan = planStart(given.options);
-  plan.remember((line) => context.logger.warn(line));
-  for (const line of [plan.backups.summary, ...plan.apiFiles.summary]) context.logger.info(line);
-  const machine = { ...given, options: plan.options, directoryId: held.id };
+  const plan = planBackups(given.options.dataDir, given.options);
+  plan.remember(warn);
+  const undoSettings = remember(warn);
+  const options = { ...given.options, backupDir: plan.schedule?.directory };
+  for (const line of [plan.summary, ...apiFileSummary(options)]) context.logger.info(line);
+  const machine = { ...given, options, directoryId: held.id };
   const { supervisor, ended } = supervise(held, context, defer);
   const start = async (spec: ChildSpec): Promise<string> => {
     const { failure } = await Promise.race([ended, supervisor.start(spec, [])]);
@@ -76,10 +83,15 @@ async function assemble(
     return address;
   };
   const apiServers = machine.options.apiservers === 0 ? [] : [machineApiServer(machine, member)];
-  const addresses = await Promise.all([startMember(), ...apiServers.map(start)]);
+  const addresses = await Promise.all([startMember(), ...apiServers.map(start)]).catch(
+    (error: unknown) => {
+      undoSettings();
+      throw error;
+    },
+  );
   const replica = reachable(addresses[0]);
   const backups = startPlannedBackups({
-    plan: plan.backups,
+    plan,
     paths,
     clock: context.clock,
     ...(replica && { preferredEndpoint: formatAddress(replica) }),

@@ -1,0 +1,195 @@
+/** A data directory remembers the flags of `up` and `serve`. */
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { Command } from 'commander';
+import t, { type Test } from 'tap';
+import { apiFileSummary } from '../../../runtime/cluster/api-file-summary';
+import { planBackups } from '../../../runtime/cluster/backups/backup-plan';
+import type { ClusterOptions } from '../../../runtime/cluster/options';
+import { checkProcessOptions } from '../../../runtime/cluster/preparation';
+import { SETTINGS_FILE } from '../../../runtime/data-dir/settings-file';
+import { registerServe } from '../../commands/serve/command';
+import { registerUp } from '../../commands/up/command';
+import { planSettings } from './plan-settings';
+import { STORABLE } from './rules';
+
+const FILES = {
+  keys:
+    '{apiVersion: apiserver.config.k8s.io/v1, kind: EncryptionConfiguration, resources: ' +
+    '[{resources: [secrets], providers: [{identity: {}}]}]}',
+  policy: '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}',
+  data: {},
+};
+
+function open(t: Test, name: keyof typeof STORABLE = 'up') {
+  const root = t.testdir(FILES);
+  const dataDir = join(root, 'data');
+  const file = join(dataDir, SETTINGS_FILE);
+  const plan = (...words: string[]) => {
+    const program = new Command().exitOverride();
+    (name === 'up' ? registerUp : registerServe)(program);
+    const command = program.commands[0]!.action(() => undefined);
+    command.parse([`--data-dir=${dataDir}`, ...words], { from: 'user' });
+    const isGiven = (option: string) => command.getOptionValueSource(option) === 'cli';
+    return planSettings(STORABLE[name], command.opts<ClusterOptions>(), isGiven);
+  };
+  const start = (...words: string[]) => {
+    const planned = plan(...words);
+    planned.remember((line) => t.fail(line));
+    return planned;
+  };
+  const write = (flags: object): void => writeFileSync(file, JSON.stringify({ flags }));
+  const encryption = `--encryption-provider-config=${join(root, 'keys')}`;
+  const audit = [`--audit-log-path=${root}/audit.log`, `--audit-policy-file=${root}/policy`];
+  return { root, dataDir, file, plan, start, write, encryption, audit };
+}
+
+t.test('a plain start has the options of the flags that earlier ones had', (t) => {
+  const { dataDir, start, encryption, audit } = open(t);
+  t.strictSame(start().summary, []);
+  t.strictSame(readdirSync(dataDir), []);
+  const words = (
+    '--port=7000 --apiservers=2 --tls-san=a,b --quota-bytes=1GiB --undelete-retention=0 ' +
+    '--auto-compaction-retention=30m --warning-apply-duration=1s --self-heal --controllers= ' +
+    '--workloads --nodes=0 --feature-gates=A=true,B=false --anonymous-auth=false ' +
+    '--log-level=debug --audit-log-maxsize=500 --audit-log-maxbackup=3'
+  ).split(' ');
+  const { options, summary } = start(...words, encryption, ...audit);
+  planBackups(dataDir, { backupDir: 'backups' }).remember((line) => t.fail(line));
+  start('--apiservers=0');
+  t.strictSame(start().options, options);
+  t.strictSame(start().summary, summary);
+  t.strictSame(start().warnings, []);
+  t.match(summary, [/keelson-settings.json: .*--apiservers=2.*--port=7000/]);
+  t.match(apiFileSummary(options), [/keys. --no-encryption/, /log, rotated at 500 MB, keeping 3/]);
+  start('--audit-log-path=-', '--tls-san=c');
+  t.strictSame(start().options, { ...options, auditLogPath: '-', tlsSan: ['c'] });
+  start(`--audit-log-path=${relative('.', resolve('log'))}`, '--port=6443');
+  t.has(start().options, { auditLogPath: resolve('log'), port: 6443 });
+  t.ok(planBackups(dataDir, {}).schedule);
+  t.end();
+});
+
+t.test('a flag that widens access holds for one start, but the file can keep it', (t) => {
+  const { dataDir, start, write } = open(t);
+  const { options } = start();
+  for (const word of (
+    '--enable-faults --authorization-mode=AlwaysAllow --anonymous-auth=true --token-file=t ' +
+    '--bind-address=0.0.0.0 --disable-admission-plugins=PodSecurity --allow-undecodable ' +
+    '--oidc-issuer-url=https://id --skip-simulated-webhooks --apiservers=0'
+  ).split(' ')) {
+    t.match(start(word).summary, [`For this start only: ${word.split('=')[0]}`]);
+    t.strictSame(start().options, options, word);
+  }
+  write({ 'enable-faults': true, 'token-file': 't', 'anonymous-auth': false });
+  t.has(start('--anonymous-auth=true').options, { anonymousAuth: true });
+  const kept = { enableFaults: true, tokenFile: join(dataDir, 't'), anonymousAuth: false };
+  t.strictSame(start().options, { ...options, ...kept });
+  t.end();
+});
+
+t.test('serve remembers its own flags', (t) => {
+  const { start } = open(t, 'serve');
+  const { options } = start('--profile=fast', '--quota-bytes=1GiB');
+  start('--api-listen=0.0.0.0:1', '--listen=0.0.0.0:2', '--metrics-listen=0.0.0.0:3');
+  t.strictSame(start().options, options);
+  t.end();
+});
+
+t.test('a setting is turned off by a flag, also for later starts', (t) => {
+  const { start, encryption, audit } = open(t);
+  const { options } = start();
+  start(encryption, ...audit, '--port=1', '--self-heal');
+  start('--no-encryption');
+  t.match(apiFileSummary(start().options), ['Encryption at rest is off.', /^Audit log: to/]);
+  start(encryption, '--no-audit-log');
+  t.match(apiFileSummary(start().options), [/^Encryption at rest: /, 'The audit log is off.']);
+  t.has(start('--forget=port,--self-heal,encryption-provider-config').options, { port: 6443 });
+  t.strictSame(start().options, options);
+  t.throws(() => start(encryption, '--no-encryption'), /--no-encryption cannot be combined/);
+  t.throws(() => start(...audit, '--no-audit-log'), /--no-audit-log cannot be combined/);
+  t.throws(() => start('--port=1', '--forget=port'), /--forget port cannot be combined/);
+  t.throws(() => start('--forget=quota'), /no such setting. Did you mean quota-bytes/);
+  t.throws(() => start('--forget=backup-dir'), /Pass --no-backups/);
+  t.end();
+});
+
+t.test('a remembered file that is gone stops the start of an API server', (t) => {
+  const { root, plan, start, encryption, audit } = open(t);
+  start(encryption, ...audit);
+  rmSync(join(root, 'keys'));
+  rmSync(join(root, 'policy'));
+  const check = (...words: string[]) => plan(...words).check(checkProcessOptions);
+  t.throws(() => check(), /ENOENT.*json adds .*--encryption-provider-config=.*--forget NAME/);
+  t.throws(() => check('--no-encryption'), /ENOENT.*json adds .*--audit-policy-file=/);
+  t.doesNotThrow(() => check('--apiservers=0'));
+  t.doesNotThrow(() => check('--no-encryption', '--no-audit-log'));
+  t.end();
+});
+
+t.test('an edited file has the values of the command line, or of JSON', (t) => {
+  const { start, write } = open(t);
+  write({
+    port: '7000',
+    'quota-bytes': '1GiB',
+    'tls-san': 'a, b',
+    'feature-gates': 'A=true',
+    'auto-compaction-retention': 1,
+    workloads: true,
+    later: 1,
+  });
+  t.has(start('--nodes=1').options, {
+    port: 7000,
+    quotaBytes: 2 ** 30,
+    tlsSan: ['a', 'b'],
+    featureGates: { A: true },
+    autoCompactionRetention: '1',
+    workloads: true,
+  });
+  t.match(start().warnings, [/ignores: "later"/]);
+  t.strictSame(start('--forget=later').warnings, []);
+  t.end();
+});
+
+t.test('a mistake in the file stops the start', (t) => {
+  const { file, start, write } = open(t);
+  for (const [flags, reason] of [
+    [{ 'encryption-provider-confg': '/keys' }, 'should be "encryption-provider-config"'],
+    [{ '--port': 1 }, 'should be "port"'],
+    [{ quotaBytes: 1 }, 'should be "quota-bytes"'],
+    [{ 'encryption-provider-config': '' }, 'Must be a path'],
+    [{ 'audit-log-path': 7 }, 'Must be a path'],
+    [{ 'audit-log-maxsize': 0 }, '"audit-log-maxsize" is 0. Must be an integer from 1'],
+    [{ 'self-heal': 'false' }, 'Must be true or false'],
+    [{ 'log-level': 'loud' }, 'Allowed choices'],
+    [{ 'tls-san': [1] }, 'array of strings'],
+    [{ 'feature-gates': { A: 'yes' } }, 'NAME=true'],
+    [{ port: null }, 'Must be a single value'],
+  ] as const) {
+    write(flags);
+    t.throws(() => start(), new RegExp(`keelson-settings.json is invalid.*${reason}`));
+  }
+  t.has(start('--port=1').options, { port: 1 }, 'a flag replaces a bad value');
+  writeFileSync(file, '{"flags": {}, "port": 1}');
+  t.throws(() => start(), /"port" belongs inside "flags"/);
+  t.end();
+});
+
+t.test('a failed start takes its changes back', (t) => {
+  const { file, plan, start, encryption } = open(t);
+  start(encryption, '--port=1');
+  const before: unknown = JSON.parse(readFileSync(file, 'utf8'));
+  plan('--no-encryption', '--port=2', '--self-heal').remember((line) => t.fail(line))();
+  t.strictSame(JSON.parse(readFileSync(file, 'utf8')), before);
+  t.end();
+});
+
+t.test('flags that cannot be stored are a warning', (t) => {
+  const { file, plan, encryption } = open(t);
+  const planned = plan(encryption);
+  mkdirSync(file);
+  const lines: string[] = [];
+  planned.remember((line) => lines.push(line));
+  t.match(lines, [/pass the flags again/]);
+  t.end();
+});

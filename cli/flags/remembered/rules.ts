@@ -1,0 +1,63 @@
+/** Which settings `keelson-settings.json` can hold, and which of them a flag puts there. */
+import type { Settings } from '../../../base/arguments/settings';
+import {
+  LOG_SETTINGS,
+  MACHINE_SETTINGS,
+  SERVING_SETTINGS,
+  UP_SETTINGS,
+} from '../../../runtime/cluster-settings';
+import { API_SETTINGS, FILE_SETTINGS, STORAGE_SETTINGS } from '../../../runtime/settings';
+import {
+  DATA_SETTINGS,
+  REPLICA_NETWORK_SETTINGS,
+  SLOW_SETTINGS,
+} from '../../../runtime/store-settings';
+
+const STORE: Settings = Object.fromEntries(
+  Object.entries({ ...DATA_SETTINGS, ...SLOW_SETTINGS }).filter(([name]) => name !== 'holdFormat'),
+);
+const SHARED = { ...STORE, ...API_SETTINGS, ...LOG_SETTINGS };
+const { replicas, apiservers, port } = UP_SETTINGS;
+
+/** What the file can hold, by command. The backup flags are in it too: see `planBackups`. */
+export const STORABLE = {
+  up: { replicas, apiservers, port, ...SERVING_SETTINGS, ...STORAGE_SETTINGS, ...SHARED },
+  serve: { ...MACHINE_SETTINGS, ...REPLICA_NETWORK_SETTINGS, ...SHARED },
+} satisfies Record<string, Settings>;
+
+type Name = keyof typeof STORABLE.up | keyof typeof STORABLE.serve;
+
+/** A list of what is safe, so that a new flag that widens access is not remembered by accident. */
+const REMEMBERED = new Set<string>([
+  ...Object.keys({ ...STORE, ...FILE_SETTINGS, ...LOG_SETTINGS }),
+  ...([
+    'port',
+    'tlsSan',
+    'profile',
+    'featureGates',
+    'enableAdmissionPlugins',
+    'controllers',
+    'enablePriorityAndFairness',
+    'serviceClusterIpRange',
+    'serviceAddress',
+    'workloads',
+    'nodes',
+    'nodeCpu',
+    'nodeMemory',
+    'nodePods',
+    'certManager',
+  ] satisfies Name[]),
+]);
+
+/** Whether a flag with this value also holds for later starts. */
+export function isRemembered(name: string, value: unknown): boolean {
+  // A migration stops the API servers for one start.
+  if (name === 'apiservers') return value !== 0;
+  if (name === 'anonymousAuth') return value === false;
+  return REMEMBERED.has(name);
+}
+
+/** Whether the cluster's own data records the setting, so that no later start needs it. */
+export function isPartOfData(name: string): boolean {
+  return name === 'replicas' || name === 'kubernetesVersion';
+}
