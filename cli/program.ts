@@ -23,6 +23,7 @@ import { registerFeatureGates } from './commands/feature-gates/command';
 import { registerFindings } from './commands/findings/command';
 import { registerHistory } from './commands/history/command';
 import { registerKind } from './commands/kind/command';
+import { registerKubeconfig } from './commands/kubeconfig/command';
 import { registerKv } from './commands/kv/command';
 import { registerLease } from './commands/lease/command';
 import { registerLoad } from './commands/load/command';
@@ -82,6 +83,7 @@ const COMMAND_GROUPS = {
     registerMember,
     registerTransfer,
     registerCerts,
+    registerKubeconfig,
     registerMigrate,
     registerVerify,
     registerWal,

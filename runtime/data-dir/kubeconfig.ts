@@ -26,13 +26,17 @@ const OWN_NAME = /^keelson(-admin|-apiserver-\d+|@[a-z0-9-]+)?$/;
 /** The parts of a kubeconfig that kubectl may have changed. It writes null for an empty list. */
 interface Kubeconfig {
   readonly 'current-context'?: string;
-  readonly clusters?: readonly Named[] | null;
+  readonly clusters?: readonly Cluster[] | null;
   readonly contexts?: readonly Context[] | null;
   readonly users?: readonly Named[] | null;
 }
 
 interface Named {
   readonly name: string;
+}
+
+interface Cluster extends Named {
+  readonly cluster?: { readonly server?: string } | null;
 }
 
 interface Context extends Named {
@@ -110,6 +114,11 @@ export function replaceKubeconfigCredentials(
   set(['users', user, 'user', 'client-certificate-data'], certificate);
   set(['users', user, 'user', 'client-key-data'], key);
   writePrivateFile(path, document.toString({ lineWidth: 0, indentSeq: false }));
+}
+
+/** The URL of our first entry: the one in front of all API servers, if there is one. */
+export function serverOfKubeconfig(text: string): string | undefined {
+  return parsed(text).clusters?.find(({ name }) => OWN_NAME.test(name))?.cluster?.server;
 }
 
 /** Whether the file has our mark, or our user in its current context, whatever else it lists. */

@@ -21,10 +21,12 @@ export const SERVICE_NAMES = [
 ];
 
 /** The user of the generated kubeconfig. */
-export const ADMIN_PROFILE: LeafProfile = {
-  ...clientProfile('kubernetes-admin'),
-  organizations: ['system:masters'],
-};
+export const ADMIN_PROFILE: LeafProfile = userProfile('kubernetes-admin', ['system:masters']);
+
+/** A user of the Kubernetes API. */
+export function userProfile(name: string, groups: readonly string[]): LeafProfile {
+  return { ...clientProfile(name), organizations: groups };
+}
 
 /** An API server as a client of aggregated API servers. */
 export const FRONT_PROXY_PROFILE: LeafProfile = clientProfile('front-proxy-client');

@@ -1,0 +1,71 @@
+/** `keelson kubeconfig` gives a user an identity, and no rights. */
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { splitWords } from '../../../base/encoding/shell';
+import { Kubectl } from '../../../cluster-test/launch/kubectl';
+import { eventually, keelson, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
+import { issueUserKubeconfig } from '../../../runtime/admin/user-kubeconfig';
+import { initCluster } from '../../../runtime/cluster/machines/init';
+
+const DAY_MS = 86_400_000;
+
+t.test('a user gets the name, the groups and the expiry, and then what is bound', async (t) => {
+  const cluster = await ProcessCluster.start(['--replicas=1', '--tls-san=api.example.com']);
+  t.teardown(() => cluster.destroy());
+  const root = t.testdir();
+  const issue = (...args: string[]) =>
+    keelson(['kubeconfig', ...args, '--data-dir', cluster.dataDir]);
+  const file = join(root, 'zoe');
+  const name = 'Zoë, O=x';
+  const startMs = Date.now();
+  const { stdout } = await issue(name, file, '--group=dev,ops', '--group=qa', '--expires=8h');
+  const endMs = Date.now();
+  t.equal(statSync(file).mode & 0o777, 0o600);
+  const text = readFileSync(file, 'utf8');
+  const pem = Buffer.from(/client-certificate-data: (.*)/.exec(text)?.[1] ?? '', 'base64');
+  const issuedMs = new X509Certificate(pem).validToDate.getTime() - DAY_MS / 3;
+  t.ok(issuedMs > startMs - 1_000 && issuedMs <= endMs, 'it expires in eight hours');
+
+  const user = new Kubectl(file);
+  const review = JSON.parse(await user.ok(['auth', 'whoami', '-o', 'json'])) as unknown;
+  const groups = ['dev', 'ops', 'qa', 'system:authenticated'];
+  t.has(review, { status: { userInfo: { username: name, groups } } });
+  t.match((await user.run(['get', 'configmaps'])).stderr, 'Forbidden');
+  await cluster.kubectl().ok(splitWords(/ {2}kubectl (.*)/.exec(stdout)?.[1] ?? ''));
+  await eventually('it may read', async () => (await user.run(['get', 'cm'])).exitCode === 0);
+  t.match((await user.run(['get', 'secrets'])).stderr, 'Forbidden');
+
+  writeFileSync(join(root, 'piped'), (await issue('bob', '-')).stdout);
+  t.match(await new Kubectl(join(root, 'piped')).ok(['auth', 'whoami']), 'bob');
+  t.match(await issue('bob', file), { exitCode: 1, stderr: 'already exists' });
+  t.equal(readFileSync(file, 'utf8'), text);
+  t.match(await issue('bob', join(root, 'x'), '--group=system:masters'), { stderr: 'bypasses' });
+  t.notOk(existsSync(join(root, 'x')));
+
+  await cluster.stop();
+  const { dataDir } = cluster;
+  const request = { dataDir, user: 'a', groups: [], validMs: DAY_MS, nowMs: endMs };
+  const server = 'https://api.example.com:6443';
+  t.match((await issueUserKubeconfig({ ...request, server })).text, `server: "${server}"`);
+  for (const [change, expected] of [
+    [{ server: 'https://other.example.com' }, /--tls-san other.example.com/],
+    [{ server: 'api.example.com:6443' }, /must be a URL/],
+    [{ user: '' }, /Invalid name/],
+    [{ groups: ['a\n'] }, /Invalid name/],
+    [{ nowMs: endMs + 3_650 * DAY_MS }, /keelson certs renew/],
+  ] as const) {
+    await t.rejects(issueUserKubeconfig({ ...request, ...change }), expected);
+  }
+});
+
+t.test('on several machines, the directory of init issues it', async (t) => {
+  const dataDir = join(t.testdir(), 'prod');
+  const members = [{ name: 'a', address: '127.0.0.1:2379' }];
+  await initCluster({ dataDir, members, loadBalancer: 'localhost:443' });
+  const request = { dataDir, user: 'a', groups: [], validMs: DAY_MS, nowMs: Date.now() };
+  t.equal((await issueUserKubeconfig(request)).server, 'https://localhost:443');
+  const bundle = join(dataDir, 'bundles', 'a');
+  await t.rejects(issueUserKubeconfig({ ...request, dataDir: bundle }), /has no CA keys/);
+});
