@@ -25,7 +25,7 @@ export const UP_SETTINGS = {
   port: {
     kind: 'integer',
     placeholder: '<port>',
-    help: 'port of the first API server; further servers and their load balancer use the next ports; 0 picks free ports',
+    help: 'port of the API; several API servers share it, and each also has one of the next ports; 0 picks free ports and keeps them',
     max: 65_535,
     default: DEFAULT_API_PORT,
   },

@@ -49,14 +49,13 @@ export function apiServerNames(options: ClusterOptions): readonly string[] {
   return Array.from({ length: options.apiservers }, (_, i) => `apiserver-${i + 1}`);
 }
 
-/** The address the `index`-th API server asks for. */
-export function apiServerAddress(options: ClusterOptions, index: number): string {
-  return formatAddress({ host: options.bindAddress, port: portAfter(options.port, index) });
-}
-
-/** The front port comes after those of the API servers. */
-export function frontAddress(options: ClusterOptions): HostPort {
-  return { host: options.bindAddress, port: portAfter(options.port, options.apiservers) };
+/**
+ * The ports that `--port` asks for; none if it is 0. The first is the API's. With several API
+ * servers that is the front port, and theirs follow.
+ */
+export function apiPorts({ port, apiservers }: ClusterOptions): readonly number[] {
+  const length = port === 0 ? 0 : apiservers + Number(apiservers > 1);
+  return Array.from({ length }, (_, index) => port + index);
 }
 
 /** Names that the API servers' certificate needs beyond the usual ones. */
@@ -80,9 +79,4 @@ export function apiUrl(address: string): string {
 
 function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
-}
-
-/** Adds `offset` to a port. Port 0, which asks for any free port, stays 0. */
-function portAfter(port: number, offset: number): number {
-  return port === 0 ? 0 : port + offset;
 }

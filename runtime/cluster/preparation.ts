@@ -95,9 +95,9 @@ async function awaitFormer(
 }
 
 /** A pid alone says little: it may be a zombie's, or reused by another process. */
-async function holdsPort({ pid, addresses }: SupervisedProcess): Promise<boolean> {
+async function holdsPort({ pid, addresses, metrics }: SupervisedProcess): Promise<boolean> {
   if (!isRunning(pid)) return false;
-  for (const address of addresses) {
+  for (const address of addresses.concat(metrics ?? [])) {
     const at = parseAddress(address);
     if (at !== undefined && (await probePort(at.host, at.port)) !== 'free') return true;
   }
@@ -163,7 +163,10 @@ export async function ensureClusterFile(
   if (options.replicas !== undefined && options.replicas !== count) {
     throw new CommandError(
       `--replicas ${options.replicas} does not match the cluster in ${paths.root}, which has ` +
-        `${count}. Omit --replicas, or use a different --data-dir.`,
+        `${count}. Start it without --replicas. Then run ` +
+        (options.replicas > count
+          ? '`keelson member add NAME` and `keelson member promote NAME --wait` for each new member.'
+          : '`keelson member remove NAME` for each member that is to go.'),
     );
   }
   // Self-healing asks the remaining members, which know who votes.

@@ -32,17 +32,14 @@ export function replicaSpec(
   context: ClusterContext,
   name: string,
   hasStarted: () => boolean,
-  network: GivenOptions<typeof REPLICA_NETWORK_SETTINGS> = {
-    profile: context.profile ?? 'up',
-    metricsListen: '127.0.0.1:0',
-  },
+  network: GivenOptions<typeof REPLICA_NETWORK_SETTINGS> = { metricsListen: '127.0.0.1:0' },
 ): ChildSpec {
   const { backupDir } = context.options;
   return processSpec(context, name, 'replica', () => [
     `--name=${name}`,
     ...(hasStarted() ? ['--existing'] : []),
     ...(backupDir === undefined ? [] : [`--backup-dir=${resolve(backupDir)}`]),
-    ...argumentsOf(REPLICA_NETWORK_SETTINGS, network),
+    ...argumentsOf(REPLICA_NETWORK_SETTINGS, { profile: context.profile ?? 'up', ...network }),
     ...argumentsOf(DATA_SETTINGS, context.options),
     ...argumentsOf(SLOW_SETTINGS, context.options),
   ]);

@@ -3,13 +3,7 @@
  * is bound, and is free while its process is stopped, so another cluster or program may have it.
  */
 import { existsSync } from 'node:fs';
-import {
-  formatAddress,
-  lockName,
-  parseAddress,
-  systemRandom,
-  type HostPort,
-} from '../../base/node';
+import { formatAddress, lockName, parseAddress, systemRandom } from '../../base/node';
 import { holderOf } from '../../base/node/directory-lock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import {
@@ -21,7 +15,7 @@ import {
   type ClusterMember,
   type DataPaths,
 } from '../data-dir/data-directory';
-import { apiServerAddress, LOOPBACK, type ClusterOptions } from './options';
+import { apiPorts, LOOPBACK, type ClusterOptions } from './options';
 
 /**
  * Reserves each replica's port against other supervisors, and gives a replica whose port is taken
@@ -29,15 +23,11 @@ import { apiServerAddress, LOOPBACK, type ClusterOptions } from './options';
  */
 export async function reserveReplicaPorts(
   paths: DataPaths,
-  { port, apiservers }: ClusterOptions,
+  options: ClusterOptions,
   log: (line: string) => void,
 ): Promise<DirectoryLock> {
   const { members } = requireClusterFile(paths);
-  // Several API servers have a front port too.
-  const length = port === 0 ? 0 : apiservers + Number(apiservers > 1);
-  const apiAddresses = Array.from({ length }, (_, i) =>
-    formatAddress({ host: LOOPBACK, port: port + i }),
-  );
+  const apiAddresses = apiPorts(options).map((port) => formatAddress({ host: LOOPBACK, port }));
   const taken = new Set([...apiAddresses, ...members.flatMap(addressesOf)]);
   const locks: DirectoryLock[] = [];
   const release = (): Promise<void> => releaseAll(locks);
@@ -69,39 +59,13 @@ export async function reserveReplicaPorts(
   return { release };
 }
 
-/**
- * The address of each API server, which its clients know and so must outlast its restarts. With
- * port 0 they are chosen as for replicas: the system would give its own choice to other sockets.
- */
-export async function reserveApiPorts(
-  options: ClusterOptions,
-): Promise<DirectoryLock & { readonly addresses: readonly string[] }> {
-  const addresses: string[] = [];
-  const locks: DirectoryLock[] = [];
-  const release = (): Promise<void> => releaseAll(locks);
-  const choose = async (): Promise<string> => {
-    const address = await freeAddress(options.bindAddress, systemRandom().random, new Set());
-    const lock = await lockPort((parseAddress(address) as HostPort).port);
-    if (lock === undefined) return choose();
-    locks.push(lock);
-    return address;
-  };
-  try {
-    for (let index = 0; index < options.apiservers; index++) {
-      addresses.push(options.port === 0 ? await choose() : apiServerAddress(options, index));
-    }
-  } catch (error) {
-    await release();
-    throw error;
-  }
-  return { addresses, release };
-}
-
-function lockPort(port: number): Promise<DirectoryLock | undefined> {
+/** Undefined if a supervisor has reserved the port. */
+export function lockPort(port: number): Promise<DirectoryLock | undefined> {
   return lockName(`keelson-port-${port}`);
 }
 
-async function releaseAll(locks: readonly DirectoryLock[]): Promise<void> {
+/** Releases the locks of ports. */
+export async function releaseAll(locks: readonly DirectoryLock[]): Promise<void> {
   await Promise.all(locks.map((lock) => lock.release()));
 }
 

@@ -125,7 +125,13 @@ async function separate(paths: DataPaths, cluster: ClusterFile): Promise<Cluster
   if (existsSync(paths.pki)) await syncDirectory(paths.pki);
   const directory = realpathSync(paths.root);
   const copyId = randomHexId(random);
-  return updateClusterFile(paths, (current) => ({ ...current, members, directory, copyId }));
+  return updateClusterFile(paths, (current) => ({
+    ...current,
+    members,
+    directory,
+    copyId,
+    ports: {},
+  }));
 }
 
 function rejectLinks(directories: readonly string[]): void {

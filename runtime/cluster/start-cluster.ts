@@ -33,12 +33,12 @@ import { writeAdminKubeconfig, type ClusterAccess } from './admin-kubeconfig';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
 import { awaitProcesses } from './await-processes';
 import { rejectRejectedMajority } from './lost-replicas';
+import { KeptPorts } from './kept-ports';
 import { openFrontPort, type FrontPort } from './front-port';
 import {
   apiServerNames,
   apiUrl,
   etcdOf,
-  frontAddress,
   reachable,
   servingNames,
   type ClusterOptions,
@@ -52,7 +52,7 @@ import {
   type TakenDirectory,
 } from './preparation';
 import { apiServerSpec, replicaSpec, type ClusterContext } from './processes';
-import { reserveApiPorts, reserveReplicaPorts } from './replica-ports';
+import { reserveReplicaPorts } from './replica-ports';
 import { lockIdentity, publishAddresses } from './separate-copy';
 import { etcdAccess, UpFileWriter } from './up-file';
 import { UpMembers } from './up-members';
@@ -120,12 +120,12 @@ class SupervisedCluster implements Cluster {
   readonly #kubeconfig: string;
   readonly #upFile: UpFileWriter;
   readonly #supervisor: Supervisor;
+  readonly #ports: KeptPorts;
   readonly #stop = new AbortController();
   #members: UpMembers | undefined;
   #front: FrontPort | undefined;
   #backups: RunningBackups | undefined;
   #cancelRenewal: Cancel | undefined;
-  #apiAddresses: readonly string[] = [];
   /** The locks on the cluster's identity and its ports. */
   readonly #locks: DirectoryLock[] = [];
   #closing: Promise<void> | undefined;
@@ -145,6 +145,7 @@ class SupervisedCluster implements Cluster {
     this.#etcd = etcdOf(options);
     this.#kubeconfig =
       options.kubeconfig === undefined ? paths.kubeconfig : resolve(options.kubeconfig);
+    this.#ports = new KeptPorts(paths, options, this.#log);
     this.#upFile = new UpFileWriter(paths.up);
     this.#supervisor = new Supervisor({
       ...host,
@@ -176,10 +177,9 @@ class SupervisedCluster implements Cluster {
     try {
       await checkBeforeStart(this.#options, paths, { clock: this.#clock, say: log });
       if (hasReplicas) this.#locks.push(await reserveReplicaPorts(paths, this.#options, log));
-      const apiPorts = await reserveApiPorts(this.#options);
-      this.#locks.push(apiPorts);
-      this.#apiAddresses = apiPorts.addresses;
+      this.#locks.push(this.#ports);
       this.#members = this.#followMembers(requireClusterFile(paths));
+      await this.#ports.reserve(hasReplicas ? this.members : []);
       await this.#ensureCertificates();
       ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
       this.#context.plan.remember(log);
@@ -251,7 +251,8 @@ class SupervisedCluster implements Cluster {
 
   #startReplica({ name, address }: ClusterMember): Promise<StartResult> {
     const hasStarted = (): boolean => this.#members?.hasStarted(name) ?? false;
-    return this.#supervisor.start(replicaSpec(this.#context, name, hasStarted), [address]);
+    const network = { metricsListen: this.#ports.metrics(name) };
+    return this.#supervisor.start(replicaSpec(this.#context, name, hasStarted, network), [address]);
   }
 
   /** `keelson member` adds and removes; the processes follow. */
@@ -260,9 +261,10 @@ class SupervisedCluster implements Cluster {
       paths: this.#paths,
       clock: this.#clock,
       cluster,
-      start: (member) => {
+      start: async (member) => {
         this.#log(`${member.name} is joining the cluster at ${member.address}`);
-        void this.#startReplica(member);
+        await this.#ports.reserve([member]);
+        if (!this.#isStopping()) void this.#startReplica(member);
       },
       stop: ({ name }) => this.#supervisor.remove(name, REPLICA_GRACE_MS),
       say: this.#log,
@@ -343,7 +345,7 @@ class SupervisedCluster implements Cluster {
     const logger = { warn: (message: string) => this.#log(`front port: ${message}`) };
     this.#front = await openFrontPort({
       connections: new ConnectionLimit({ clock: this.#clock, logger }),
-      listen: frontAddress(this.#options),
+      listen: this.#ports.front,
       clock: this.#clock,
       log: logger.warn,
       backends: () =>
@@ -355,9 +357,9 @@ class SupervisedCluster implements Cluster {
 
   /** All API servers, dead ones too: the kubeconfig names them while they are restarted. */
   #apiServers(): readonly { readonly name: string; readonly address: string }[] {
-    return apiServerNames(this.#options).map((name, index) => ({
+    return apiServerNames(this.#options).map((name) => ({
       name,
-      address: this.#supervisor.addressesOf(name)[0] ?? (this.#apiAddresses[index] as string),
+      address: this.#supervisor.addressesOf(name)[0] ?? this.#ports.apiServer(name),
     }));
   }
 

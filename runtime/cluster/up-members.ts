@@ -22,7 +22,7 @@ export interface UpMembersOptions {
   readonly clock: Clock;
   readonly cluster: ClusterFile;
   /** Starts the process of a new member. */
-  readonly start: (member: ClusterMember) => void;
+  readonly start: (member: ClusterMember) => void | Promise<void>;
   /** Stops the process of a member that is gone, if it still runs. */
   readonly stop: (member: ClusterMember) => Promise<void>;
   readonly say: (line: string) => void;
@@ -107,8 +107,8 @@ export class UpMembers {
   }
 
   #came(member: ClusterMember): void {
-    this.#inTurn(member, () => {
-      if (!this.#isStopped && has(this.#cluster, member)) this.#options.start(member);
+    this.#inTurn(member, async () => {
+      if (!this.#isStopped && has(this.#cluster, member)) await this.#options.start(member);
     });
   }
 

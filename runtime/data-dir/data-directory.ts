@@ -70,6 +70,8 @@ export interface ClusterFile {
   readonly kubernetesVersion?: string;
   /** The names of the login flags at the last start of `keelson up`, without their values. */
   readonly loginFlags?: readonly string[];
+  /** The ports that `keelson up` has chosen, other than the members' own, by their use. */
+  readonly ports?: Readonly<Record<string, number>>;
   /** Set for a cluster on several machines, in its admin directory and its bundles. */
   readonly machines?: MachineSettings;
   /** In a bundle: the name of the member that it runs. */
@@ -307,6 +309,7 @@ function parseClusterFile(text: string): ClusterFile | Error {
       (value.copyId === undefined || isHexId(value.copyId)) &&
       (value.machines === undefined || Array.isArray(value.machines.tlsSan)) &&
       Array.isArray(value.loginFlags ?? []) &&
+      Object.values(value.ports ?? {}).every((it) => Number.isInteger(it) && isChosenPort(it)) &&
       Array.isArray(value.members) &&
       (value.members.length > 0 || value.storage === 'etcd') &&
       [undefined, 'etcd'].includes(value.storage) &&

@@ -6,7 +6,8 @@ import { existsSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { checkVersion } from '../apiserver/check-options';
-import { apiServerAddress, apiUrl, servingNames, type ClusterOptions } from '../cluster/options';
+import { formatAddress } from '../../base/node/address';
+import { apiUrl, servingNames, type ClusterOptions } from '../cluster/options';
 import { checkPorts, takeDirectory } from '../cluster/preparation';
 import { UpFileWriter } from '../cluster/up-file';
 import { dataPaths, makePrivateDirectory } from '../data-dir/data-directory';
@@ -54,7 +55,7 @@ export async function startMemoryCluster(
     await checkPorts(options);
     const pki =
       options.pki ?? (await createMemoryPki(servingNames(options), context.clock.wallMs()));
-    const listen = apiServerAddress(options, 0);
+    const listen = formatAddress({ host: options.bindAddress, port: options.port });
     const server = await startMemoryServer({ ...options, listen, pki, manifests }, context);
     defer(() => server.close());
     const url = apiUrl(server.addresses[0] ?? listen);

@@ -37,6 +37,7 @@ t.test('one command starts a cluster that kubectl can use', async (t) => {
   const cluster = await ProcessCluster.start();
   t.teardown(() => cluster.destroy());
   const kubectl = cluster.kubectl();
+  const first = cluster.upFile().processes;
 
   await t.test('it prints the processes, their addresses and the kubeconfig', async (t) => {
     const { kubeconfig, processes } = cluster.upFile();
@@ -171,6 +172,8 @@ t.test('one command starts a cluster that kubectl can use', async (t) => {
       cluster.replicas().some(({ name, pid }) => name === victim!.name && pid !== victim!.pid),
     );
     t.notMatch(cluster.output, /^stopping/m);
+    const metrics = await eventually('it is ready', () => cluster.replicas()[0]?.metrics);
+    t.equal(metrics, first[0]?.metrics, 'its metrics stay at their address');
     await cluster.wholeStatus();
   });
 
@@ -195,6 +198,8 @@ t.test('one command starts a cluster that kubectl can use', async (t) => {
     t.equal(await cluster.stop('SIGTERM'), 0);
     t.strictSame(pids.filter(isAlive), []);
     await cluster.up();
+    const places = first.map(({ name, addresses, metrics }) => ({ name, addresses, metrics }));
+    t.has(cluster.upFile().processes, places, 'every address stays');
     t.match(await kubectl.ok(['config', 'get-contexts', 'keelson']), /keelson-admin +kept/);
     t.match(await cluster.kubectl().ok(['get', 'ns', 'kept', '-o', 'name']), 'namespace/kept');
   });

@@ -186,7 +186,7 @@ export class SupervisedChild {
 
   #run(): void {
     const start = this.#options.start ?? startChild;
-    // Its other addresses are planned; that of its metrics is a new one each time.
+    // Its other addresses are planned; that of its metrics is known once it is ready.
     this.#places = { addresses: this.#places.addresses };
     let running: RunningChild;
     try {
