@@ -3,6 +3,9 @@ import type { Settings } from '../base/arguments/settings';
 import { LOG_LEVELS } from '../base/node';
 import { DEFAULT_API_PORT } from './settings';
 
+/** How many replicas a new or restored cluster has on one machine. */
+export const DEFAULT_REPLICAS = 3;
+
 /** The processes of `keelson up`. */
 export const UP_SETTINGS = {
   replicas: {

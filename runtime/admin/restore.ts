@@ -21,6 +21,7 @@ import {
 } from '../../store/backup/restore';
 import { deferLog, markProvisional } from '../../store/replica';
 import { LOOPBACK } from '../cluster/options';
+import { DEFAULT_REPLICAS } from '../cluster-settings';
 import { buildDirectory } from '../data-dir/build-directory';
 import {
   dataPaths,
@@ -45,6 +46,7 @@ import {
 } from '../etcd/snapshot/convert';
 import { bundleDirectory, createAdminDirectory } from '../cluster/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../cluster/machines/plan';
+import { readKeptClients } from './kept-clients';
 import { withMemberSnapshot } from './member-snapshot';
 import { withNewStorage, withStoppedMember } from './offline-member';
 import { findMemberDirectory } from './restore-source';
@@ -59,7 +61,9 @@ export interface RestoreSettings extends RevisionSettings {
 
 export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions> {
   /** The number of replicas of a local cluster; unused with `members`. */
-  readonly replicas: number;
+  readonly replicas?: number | undefined;
+  /** The data directory of `keelson up` whose API credentials and settings are to stay. */
+  readonly keepClients?: string;
 }
 
 /** What was restored. */
@@ -88,10 +92,20 @@ export async function restoreCluster(
   onProgress?: OnProgress,
 ): Promise<Restored & { readonly cluster: ClusterFile }> {
   const { root } = dataPaths(options.dataDir);
-  const cluster = await restoredCluster(options);
+  const { keepClients } = options;
+  const kept =
+    keepClients === undefined
+      ? undefined
+      : await readKeptClients(keepClients, new RealClock().wallMs());
+  const cluster = {
+    ...(await restoredCluster({ ...options, replicas: options.replicas ?? kept?.replicas })),
+    ...(kept?.ports && { ports: kept.ports }),
+  };
   const isLocal = cluster.machines === undefined;
   const tokenSeed = realCredentials().makeSecret();
-  return restoreInto(root, { path, ...options, tokenSeed, onProgress }, async (building, plan) => {
+  const settings = { path, ...options, tokenSeed, onProgress };
+  const restored = await restoreInto(root, settings, async (building, plan) => {
+    kept?.writeTo(building);
     if (isLocal) writeClusterFile(building, cluster);
     else await createAdminDirectory(building, cluster, new RealClock().wallMs());
     let state: RestoredState | undefined;
@@ -102,6 +116,7 @@ export async function restoreCluster(
     }
     return { ...(state as RestoredState), cluster };
   });
+  return { ...restored, warnings: [...restored.warnings, ...(kept?.warnings ?? [])] };
 }
 
 /**
@@ -241,7 +256,7 @@ async function restoredCluster(options: RestoreOptions): Promise<ClusterFile> {
   const { random } = systemRandom();
   const cluster =
     members === undefined
-      ? await newCluster(options.replicas, LOOPBACK, random)
+      ? await newCluster(options.replicas ?? DEFAULT_REPLICAS, LOOPBACK, random)
       : planCluster(randomHexId(random), { ...options, members });
   // They have their logs: an empty directory from now on is lost data (R66).
   return { ...cluster, members: cluster.members.map((each) => ({ ...each, hasStarted: true })) };

@@ -29,6 +29,7 @@ import {
 import { ownDirectory } from '../data-dir/own-directories';
 import { CommandError } from '../../base/failure';
 import type { SupervisedProcess } from './supervisor/supervisor';
+import { DEFAULT_REPLICAS } from '../cluster-settings';
 import { usesExternalAuth } from '../external-auth-settings';
 import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../settings';
 import { rejectLostMajority, rejectOrphanedReplicas } from './lost-replicas';
@@ -37,7 +38,6 @@ import { readUpFile } from './up-file';
 import { historyOf } from '../replica/history';
 import { etcdOf, LOOPBACK, type ClusterOptions } from './options';
 
-const DEFAULT_REPLICAS = 3;
 /** Longer than a process gives itself to stop. */
 const FORMER_END_MS = 16_000;
 const FORMER_LOOK_MS = 50;

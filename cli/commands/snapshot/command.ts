@@ -10,7 +10,7 @@ import type { SalvageFlags } from './salvage';
 import type { SnapshotConvertFlags, SnapshotOutputFlags, SnapshotSaveFlags } from './snapshot';
 
 /** The flags of a restore that only a whole cluster has. */
-const CLUSTER_FLAGS = ['replicas', 'members', 'apiPort', 'loadBalancer', 'tlsSan'];
+const CLUSTER_FLAGS = ['replicas', 'members', 'apiPort', 'loadBalancer', 'tlsSan', 'keepClients'];
 
 interface GivenDirectory {
   readonly dataDir?: string;
@@ -93,7 +93,7 @@ function registerRestore(snapshot: Command): void {
         'A file from `etcdctl snapshot save` works too, with its leases, users and roles. So ' +
         'does the directory of a stopped member.\n\n' +
         'Start it with `keelson up`; with --members, it writes bundles as `keelson init` does. ' +
-        'The cluster gets new IDs and certificates.\n\n' +
+        'The cluster gets new IDs, and without --keep-clients new certificates.\n\n' +
         'With --name or an --initial-* flag, or without --data-dir, it writes one member for ' +
         '`keelson etcd`. Restore each member from the same file.\n\n' +
         'The revision is raised and the history dropped, so that clients of the old cluster ' +
@@ -105,8 +105,16 @@ function registerRestore(snapshot: Command): void {
       '--data-dir <dir>',
       'new data directory; must be empty or not exist (default for one member: NAME.etcd)',
     )
-    .option('--replicas <n>', 'number of replicas: 1, 3, 5 or 7', replicaCount, 3)
-    .addOption(membersOption().conflicts('replicas'))
+    .option(
+      '--replicas <n>',
+      'number of replicas: 1, 3, 5 or 7 (default: 3, or as with --keep-clients)',
+      replicaCount,
+    )
+    .option(
+      '--keep-clients <dir>',
+      'old data directory of keelson up; keeps its kubeconfigs and tokens valid, and its settings and number of replicas',
+    )
+    .addOption(membersOption().conflicts(['replicas', 'keepClients']))
     .option(
       '--bump-revision <n>',
       'amount to add to the revision; must exceed the number of writes since the snapshot; ' +

@@ -23,6 +23,12 @@ export interface RestoreFlags extends Omit<RestoreOptions, 'restoredAtMs'>, Boot
 const STORE_NOTE =
   'It has no Kubernetes objects. For the store alone, add --apiservers 0.\n' +
   'For the directories of openStore, call restoreStore of keelson/store instead.';
+const KEPT_NOTE =
+  'Kubeconfigs and service account tokens of the old cluster stay valid, and informers list again.\n' +
+  'Stop the old cluster first, so that the new one gets its port. Add any flags that held for one start only.\n' +
+  "etcd's clients need the new endpoints and certificates, which up.json lists after the start.";
+const NEW_CREDENTIALS_NOTE =
+  'Clients need new kubeconfigs and tokens. To keep theirs, restore with --keep-clients OLD_DIR instead.';
 const KUBERNETES_NOTE =
   'Note: To browse a Kubernetes backup without garbage collection or calls to its admission ' +
   'webhooks, start it with:\n' +
@@ -41,6 +47,8 @@ export async function runSnapshotRestore(path: string, flags: RestoreFlags): Pro
   else {
     print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
     if (!hasKubernetesObjects) printLines(STORE_NOTE);
+    if (flags.keepClients !== undefined) printLines(KEPT_NOTE);
+    else if (hasKubernetesObjects && !isFromEtcd) printLines(NEW_CREDENTIALS_NOTE);
   }
   if (isFromEtcd && hasKubernetesObjects) printErrorLines(KUBERNETES_NOTE);
 }

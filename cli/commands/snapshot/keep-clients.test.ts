@@ -1,0 +1,82 @@
+/** `keelson snapshot restore --keep-clients`: the API's clients need no change. */
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { Kubectl } from '../../../cluster-test/launch/kubectl';
+import { keelson, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
+import { readKeptClients } from '../../../runtime/admin/kept-clients';
+import { initCluster } from '../../../runtime/cluster/machines/init';
+import { LOCAL_DEFAULTS } from '../../../runtime/cluster/options';
+import { prepareCluster } from '../../../runtime/cluster/start-cluster';
+import { dataPaths } from '../../../runtime/data-dir/data-directory';
+import { readStoredSettings, SETTINGS_FILE } from '../../../runtime/data-dir/settings-file';
+import { writeRotationState } from '../../../runtime/pki/rotation-state';
+
+t.test('kubeconfigs and tokens outlast the loss of the data, and a watch gets 410', async (t) => {
+  const root = t.testdir();
+  const at = (...names: string[]): string => join(root, ...names);
+  const old = await ProcessCluster.start(['--replicas=1', '--quota-bytes=1GiB'], {
+    dataDir: at('old'),
+  });
+  t.teardown(() => old.destroy());
+  const admin = old.kubectl();
+  await admin.ok(['create', 'serviceaccount', 'robot']);
+  const token = (await admin.ok(['create', 'token', 'robot'])).trim();
+  await keelson(['kubeconfig', 'alice', at('alice'), '--data-dir', at('old')]);
+  const saved = await keelson([
+    'snapshot',
+    'save',
+    at('backup'),
+    '--data-dir',
+    at('old'),
+    '-ojson',
+  ]);
+  const { revision } = JSON.parse(saved.stdout) as { revision: number };
+  await old.stop();
+  rmSync(at('old', 'replica-1'), { recursive: true });
+
+  const flags = ['--data-dir', at('new'), '--keep-clients', at('old')];
+  const { stdout } = await keelson(['snapshot', 'restore', at('backup'), ...flags]);
+  t.match(stdout, /\(replicas: 1\).*Kubeconfigs and service account tokens/s);
+  const restored = await ProcessCluster.start([], { dataDir: at('new') });
+  t.teardown(() => restored.destroy());
+  t.match(restored.output, `--quota-bytes=${2 ** 30}`);
+  const alice = new Kubectl(at('alice'));
+  t.match(await alice.ok(['auth', 'whoami']), 'alice');
+  const text = readFileSync(at('alice'), 'utf8').replace(/client-cert.*/s, `token: ${token}\n`);
+  writeFileSync(at('robot'), text);
+  t.match(await new Kubectl(at('robot')).ok(['auth', 'whoami']), 'serviceaccount:default:robot');
+  const watch = `/api/v1/namespaces?watch=true&resourceVersion=${revision}`;
+  t.match(await admin.ok(['get', '--raw', watch]), /"type":"ERROR".*"code":410/);
+  const storeAuthority = (name: string) => readFileSync(at(name, 'pki', 'store-ca.key'), 'utf8');
+  t.not(storeAuthority('new'), storeAuthority('old'));
+
+  await restored.stop();
+  rmSync(at('old', 'pki', 'service-account.key'));
+  const failed = await keelson(['snapshot', 'restore', at('backup'), ...flags.with(1, at('x'))]);
+  t.match(failed, { exitCode: 1, stderr: /service-account.key is missing/ });
+  t.notOk(existsSync(at('x')));
+});
+
+t.test('the old directory is checked, and its paths keep their meaning', async (t) => {
+  const flags = { replicas: 5, 'token-file': 'tokens', 'audit-log-path': '-', port: 1 };
+  const root = t.testdir({ old: { [SETTINGS_FILE]: JSON.stringify({ flags }) }, new: {} });
+  const old = dataPaths(join(root, 'old'));
+  await (await prepareCluster({ ...LOCAL_DEFAULTS, dataDir: old.root, replicas: 5 })).close();
+  const read = (directory = old.root) => readKeptClients(directory, Date.now());
+  const kept = await read();
+  t.equal(kept.replicas, 5);
+  t.strictSame(kept.warnings, []);
+  kept.writeTo(dataPaths(join(root, 'new')));
+  const expected = { 'token-file': join(old.root, 'tokens'), 'audit-log-path': '-', port: 1 };
+  t.strictSame(readStoredSettings(join(root, 'new')).flags, expected);
+
+  rmSync(old.cluster);
+  writeRotationState(old.pki, { step: 'reissue', isComplete: true });
+  t.match(await read(), { replicas: undefined, warnings: [/trusts both/] });
+  writeFileSync(join(old.pki, 'api-ca.key'), readFileSync(join(old.pki, 'store-ca.key')));
+  await t.rejects(read(), /api-ca.key does not match/);
+  const dataDir = join(root, 'prod');
+  await initCluster({ dataDir, members: [{ name: 'a', address: 'localhost:1' }] });
+  await t.rejects(read(dataDir), /several machines/);
+});

@@ -1,0 +1,106 @@
+/** What a restore takes over from the old data directory, so that the API's clients go on. */
+import { join, resolve } from 'node:path';
+import { flagName, type Settings } from '../../base/arguments/settings';
+import { CommandError } from '../../base/failure';
+import { BACKUP_SETTINGS, SERVING_SETTINGS } from '../cluster-settings';
+import {
+  dataPaths,
+  makePrivateDirectory,
+  readClusterFile,
+  readOptionalFile,
+  writePrivateFile,
+  type ClusterFile,
+  type DataPaths,
+} from '../data-dir/data-directory';
+import { readStoredSettings, SETTINGS_FILE, type StoredFlags } from '../data-dir/settings-file';
+import { loadAuthority } from '../pki/authority';
+import { pkiPaths } from '../pki/pki';
+import { readRotationState } from '../pki/rotation-state';
+import { API_SETTINGS, STORAGE_SETTINGS } from '../settings';
+
+/** An old cluster, read and checked. */
+export interface KeptClients extends Pick<ClusterFile, 'ports'> {
+  /** Undefined if the old directory does not tell. */
+  readonly replicas: number | undefined;
+  readonly warnings: readonly string[];
+  /** Writes the credentials and the settings into a new directory. */
+  writeTo(paths: DataPaths): void;
+}
+
+/** The new cluster has replicas of its own, and may have another number of them. */
+const DROPPED_FLAGS = ['replicas', ...Object.keys(STORAGE_SETTINGS)].map(flagName);
+const PATH_FLAGS = Object.entries<Settings[string]>({
+  ...API_SETTINGS,
+  ...SERVING_SETTINGS,
+  ...BACKUP_SETTINGS,
+}).flatMap(([name, { kind }]) => (kind === 'file' ? flagName(name) : []));
+
+/** Needs only `pki/`, and changes nothing. The store's CA is not kept, so no old member gets in. */
+export async function readKeptClients(directory: string, nowMs: number): Promise<KeptClients> {
+  const old = dataPaths(directory);
+  const cluster = readClusterFile(old);
+  if (cluster?.machines !== undefined) {
+    throw new CommandError(
+      `${old.root} belongs to a cluster on several machines. --keep-clients needs a directory ` +
+        'of keelson up, because a removed machine still has the key that signs tokens.',
+    );
+  }
+  const texts = credentialFiles(old).map((file) => {
+    const text = readOptionalFile(file);
+    if (text !== undefined) return text;
+    throw new CommandError(
+      `Cannot keep the clients: ${file} is missing. Put it back, or omit --keep-clients and ` +
+        'give them new credentials.',
+    );
+  });
+  const { apiAuthority, frontProxyAuthority } = pkiPaths(old.pki);
+  for (const authority of [apiAuthority, frontProxyAuthority]) {
+    await loadAuthority(authority, { commonName: '', nowMs, untilMs: nowMs });
+  }
+  const flags = keptFlags(old.root);
+  const count = cluster?.members.length ?? 0;
+  return {
+    // An even number is a replacement that was under way.
+    replicas: count === 0 ? undefined : count - 1 + (count % 2),
+    ...(cluster?.ports && { ports: cluster.ports }),
+    warnings: rotationWarnings(old),
+    writeTo: (paths) => {
+      makePrivateDirectory(paths.pki);
+      for (const [index, file] of credentialFiles(paths).entries()) {
+        writePrivateFile(file, texts[index] as string);
+      }
+      if (Object.keys(flags).length === 0) return;
+      const text = `${JSON.stringify({ flags }, undefined, 2)}\n`;
+      writePrivateFile(join(paths.root, SETTINGS_FILE), text);
+    },
+  };
+}
+
+function credentialFiles({ pki }: DataPaths): readonly string[] {
+  const { apiAuthority, frontProxyAuthority, serviceAccounts } = pkiPaths(pki);
+  return [
+    ...[apiAuthority, frontProxyAuthority].flatMap(({ certificate, key }) => [certificate, key]),
+    serviceAccounts.signingKey,
+    serviceAccounts.publicKeys,
+  ];
+}
+
+/** A relative path starts at the data directory, so it must still lead from the old one. */
+function keptFlags(root: string): StoredFlags {
+  const entries = Object.entries(readStoredSettings(root).flags)
+    .filter(([flag]) => !DROPPED_FLAGS.includes(flag))
+    .map(([flag, value]) => {
+      const isPath = PATH_FLAGS.includes(flag) && typeof value === 'string' && !/^-?$/.test(value);
+      return [flag, isPath ? resolve(root, value) : value] as const;
+    });
+  return Object.fromEntries(entries);
+}
+
+function rotationWarnings({ pki }: DataPaths): readonly string[] {
+  const state = readRotationState(pki);
+  if (state === undefined || (state.step === 'drop' && state.isComplete)) return [];
+  return [
+    'The old cluster was rotating its CAs, so the new one trusts both. Begin again with ' +
+      'keelson certs rotate trust.',
+  ];
+}
