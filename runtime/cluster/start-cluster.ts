@@ -171,18 +171,17 @@ class SupervisedCluster implements Cluster {
     const cluster = await ensureClusterFile(this.#options, this.#paths, this.#log);
     ensureGitIgnore(this.#paths, cluster);
     const paths = this.#paths;
-    const log = this.#log;
     const hasReplicas = this.#etcd === undefined;
-    if (hasReplicas) this.#locks.push(await lockIdentity(paths, cluster, log));
+    if (hasReplicas) this.#locks.push(await lockIdentity(paths, cluster, this.#log));
     try {
-      await checkBeforeStart(this.#options, paths, { clock: this.#clock, say: log });
-      if (hasReplicas) this.#locks.push(await reserveReplicaPorts(paths, this.#options, log));
+      await checkBeforeStart(this.#options, paths, { clock: this.#clock, say: this.#log });
+      if (hasReplicas) this.#locks.push(await reserveReplicaPorts(paths, this.#options, this.#log));
       this.#locks.push(this.#ports);
       this.#members = this.#followMembers(requireClusterFile(paths));
       await this.#ports.reserve(hasReplicas ? this.members : []);
       await this.#ensureCertificates();
       ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
-      this.#context.plan.remember(log);
+      this.#context.plan.remember(this.#log);
     } catch (error) {
       await Promise.all(this.#locks.map((lock) => lock.release()));
       throw error;

@@ -22,7 +22,7 @@ export interface UpMembersOptions {
   readonly clock: Clock;
   readonly cluster: ClusterFile;
   /** Starts the process of a new member. */
-  readonly start: (member: ClusterMember) => void | Promise<void>;
+  readonly start: (member: ClusterMember) => Promise<void>;
   /** Stops the process of a member that is gone, if it still runs. */
   readonly stop: (member: ClusterMember) => Promise<void>;
   readonly say: (line: string) => void;

@@ -321,7 +321,7 @@ t.test('a member that has the name of one that hangs begins when that one has en
     paths,
     clock,
     cluster: made,
-    start: ({ memberId }) => events.push(`start ${memberId}`),
+    start: ({ memberId }) => Promise.resolve(void events.push(`start ${memberId}`)),
     stop: ({ memberId }) => {
       events.push(`stop ${memberId}`);
       return new Promise((resolve) => (endOld = resolve));
