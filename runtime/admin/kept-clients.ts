@@ -60,7 +60,7 @@ export async function readKeptClients(directory: string, nowMs: number): Promise
   const flags = keptFlags(old.root);
   const count = cluster?.members.length ?? 0;
   return {
-    // An even number is a replacement that was under way.
+    // An even number is a replacement that was in progress.
     replicas: count === 0 ? undefined : count - 1 + (count % 2),
     ...(cluster?.ports && { ports: cluster.ports }),
     warnings: rotationWarnings(old),
