@@ -1,9 +1,11 @@
 /** `keelson kubeconfig`. */
-import { open, rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError, describeFailure } from '../../../base/failure';
-import { RealClock, systemCode } from '../../../base/node';
+import { RealClock } from '../../../base/node';
 import { issueUserKubeconfig } from '../../../runtime/admin/user-kubeconfig';
+import { writePrivateFile } from '../../../runtime/data-dir/data-directory';
 import { print, printError, printValue } from '../../output/print';
 
 export interface KubeconfigFlags {
@@ -23,7 +25,7 @@ export async function runKubeconfig(
   const nowMs = new RealClock().wallMs();
   const issued = await issueUserKubeconfig({ ...flags, user, groups, validMs, nowMs });
   if (file === '-') printValue(issued.text.trimEnd());
-  else await createFile(file, issued.text);
+  else createFile(file, issued.text);
   const say = file === '-' ? printError : print;
   const who = groups.length === 0 ? user : `${user} (groups: ${groups.join(', ')})`;
   say(`Issued a kubeconfig for ${who} at ${issued.server}, until ${issued.expires.toISOString()}.`);
@@ -32,20 +34,13 @@ export async function runKubeconfig(
   say(`  kubectl create rolebinding ${name} --clusterrole=view --user=${quoteForShell(user)}`);
 }
 
-async function createFile(path: string, text: string): Promise<void> {
-  const failure = (error: unknown): CommandError =>
-    new CommandError(
-      systemCode(error) === 'EEXIST'
-        ? `${path} already exists. Delete it, or choose another file.`
-        : `Cannot write ${path}: ${describeFailure(error)}`,
-    );
-  await using file = await open(path, 'wx', 0o600).catch((error: unknown) => {
-    throw failure(error);
-  });
+function createFile(path: string, text: string): void {
+  if (existsSync(path)) {
+    throw new CommandError(`${path} already exists. Delete it, or choose another file.`);
+  }
   try {
-    await file.writeFile(text);
+    writePrivateFile(resolve(path), text);
   } catch (error) {
-    await rm(path, { force: true });
-    throw failure(error);
+    throw new CommandError(`Cannot write ${path}: ${describeFailure(error)}`);
   }
 }
