@@ -43,8 +43,20 @@ function aggregatedRules(role: ClusterRole, roles: readonly ClusterRole[]): read
   const selected = roles
     .filter((each) => each !== role && selects(each))
     .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
-  const rules = selected.flatMap((each) => each.rules ?? []);
-  return [...new Map(rules.map((rule) => [canonicalJson(rule), rule])).values()];
+  const rules = new Map<string, PolicyRule>();
+  for (const each of selected) {
+    for (const [text, rule] of rulesByText(each)) rules.set(text, rule);
+  }
+  return [...rules.values()];
+}
+
+/** Every change of one role makes its aggregators read all their other roles again. */
+const knownRules = new WeakMap<ClusterRole, ReadonlyMap<string, PolicyRule>>();
+
+function rulesByText(role: ClusterRole): ReadonlyMap<string, PolicyRule> {
+  const rules = knownRules.get(role) ?? new Map(role.rules?.map((it) => [canonicalJson(it), it]));
+  knownRules.set(role, rules);
+  return rules;
 }
 
 /** Whether an aggregated role selects another. */
