@@ -3,7 +3,7 @@ import { array, assert, constantFrom, property } from 'fast-check';
 import { RE2JS } from 're2js';
 import t from 'tap';
 import { patternSize } from './pattern-size';
-import { compilePattern, limitedSteps, StepsExceeded } from './re2';
+import { compilePattern, limitedSteps, patternProblem, StepsExceeded } from './re2';
 
 const hash = (i: number): number => Math.imul(i ^ (i >>> 15), 0x85ebca6b) >>> 13;
 const free = (): void => undefined;
@@ -74,6 +74,27 @@ t.test('patterns match and find what re2js does, and their size is known in adva
     { numRuns: 5000 },
   );
   t.ok(compared > 500, `${String(compared)} valid expressions`);
+  t.end();
+});
+
+t.test('the check of a pattern gives the verdict of its compilation', (t) => {
+  const agrees = (pattern: string): boolean => {
+    const problem = patternProblem(pattern);
+    const compiled = compilePattern(pattern, free);
+    return problem === (compiled.kind === 'invalid' ? compiled.message : undefined);
+  };
+  assert(property(expression, agrees), { numRuns: 2000 });
+  t.ok(['(a{100}){99}', 'a{1000}'.repeat(11)].every(agrees));
+  t.end();
+});
+
+t.test('a budget checks thousands of patterns, and a repeated one for nothing', (t) => {
+  const check = (name: string, count: number, spend = limitedSteps(10_000_000)): void => {
+    for (let i = 0; i < count; i++) patternProblem(`^${name}${i}-[a-z0-9]{1,253}$`, spend);
+  };
+  t.doesNotThrow(() => check('a', 2_000));
+  t.doesNotThrow(() => check('a', 2_000, limitedSteps(0)));
+  t.throws(() => check('b', 4_000), StepsExceeded);
   t.end();
 });
 

@@ -3,7 +3,8 @@
  * in `pattern-program.ts`, where every step is counted: a text of a megabyte and a large pattern
  * take minutes in any engine, which would hold up the whole server.
  */
-import { RE2JS, RE2JSSyntaxException } from '../../base/bundled/re2js';
+import { LRUCache } from '../../base/bundled/lru-cache';
+import { RE2JS, RE2JSSyntaxException, RE2Set } from '../../base/bundled/re2js';
 import { PatternProgram, type CompiledProgram, type SpendSteps } from './pattern-program';
 import { patternSize } from './pattern-size';
 
@@ -38,6 +39,16 @@ export type CompiledPattern =
 const SIZE_MAX = 10_000;
 /** Steps charged for compiling one instruction, which takes 2 to 5 µs. */
 const COMPILE_STEPS = 100;
+/** The same for parsing alone. */
+const PARSE_STEPS = 10;
+const TOO_LARGE = 'error parsing regexp: expression too large';
+
+/** The patterns that have passed {@link patternProblem}. This holds those of the largest CRD. */
+const valid = new LRUCache<string, true>({
+  max: 50_000,
+  maxSize: 2 * 1024 * 1024,
+  sizeCalculation: (_, pattern) => pattern.length + 1,
+});
 
 /** Caches compiled patterns: schemas repeat one hundreds of times, at up to a millisecond each. */
 const known = new Map<string, CompiledPattern>();
@@ -53,9 +64,7 @@ export function compilePattern(pattern: string, spend: SpendSteps): CompiledPatt
   const found = known.get(pattern);
   if (found !== undefined) return found;
   const size = patternSize(pattern);
-  if (size > SIZE_MAX) {
-    return { kind: 'invalid', message: 'error parsing regexp: expression too large' };
-  }
+  if (size > SIZE_MAX) return { kind: 'invalid', message: TOO_LARGE };
   spend(size * COMPILE_STEPS);
   const compiled = compile(pattern);
   knownSize += size;
@@ -65,6 +74,28 @@ export function compilePattern(pattern: string, spend: SpendSteps): CompiledPatt
   }
   known.set(pattern, compiled);
   return compiled;
+}
+
+/** Compiles ahead of the first search, which is then not charged, as far as the cache has room. */
+export function preparePattern(pattern: string): void {
+  if (knownSize + patternSize(pattern) <= KNOWN_SIZE_MAX) compilePattern(pattern, () => undefined);
+}
+
+/** Go's error message for an invalid expression. The check costs a tenth of a compilation. */
+export function patternProblem(pattern: string, spend?: SpendSteps): string | undefined {
+  if (valid.has(pattern)) return undefined;
+  const size = patternSize(pattern);
+  if (size > SIZE_MAX) return TOO_LARGE;
+  spend?.(size * PARSE_STEPS);
+  try {
+    // A set parses at once, and compiles only for its first search.
+    new RE2Set().add(pattern);
+  } catch (error) {
+    if (!(error instanceof RE2JSSyntaxException)) throw error;
+    return error.message;
+  }
+  valid.set(pattern, true);
+  return undefined;
 }
 
 function compile(pattern: string): CompiledPattern {

@@ -1,2 +1,2 @@
 /** Go's regular expressions. The build replaces this file with a bundle. */
-export { RE2JS, RE2JSSyntaxException } from 're2js';
+export { RE2JS, RE2JSSyntaxException, RE2Set } from 're2js';

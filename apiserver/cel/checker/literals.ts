@@ -2,9 +2,9 @@
  * What Kubernetes also demands of a well-typed expression (cel-go's validators): lists and maps of
  * one type, and literal durations, timestamps, patterns and format strings that are valid.
  */
+import { patternProblem } from '../../machinery/re2';
 import { dyn, isSameType, typeText, type Type } from '../cel-type';
 import { callOf } from '../functions';
-import { patternProblem } from '../library/patterns';
 import { clauseError, replaceClauses, type Clause } from '../library/text-format';
 import { dispatcher } from '../program/calls';
 import { partsOf, type Node, type Problem } from '../syntax';

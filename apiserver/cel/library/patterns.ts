@@ -11,12 +11,6 @@ function patternOf(text: string, spend: SpendSteps, prefix = ''): Compiled {
   throw new EvaluationError(prefix + compiled.message);
 }
 
-/** The error message for an invalid pattern; undefined if it is valid. */
-export function patternProblem(text: string): string | undefined {
-  const compiled = compilePattern(text, () => undefined);
-  return compiled.kind === 'compiled' ? undefined : compiled.message;
-}
-
 /** cel-go: scanning a string costs a tenth of its length. */
 function stepsOf(spend: Spend): SpendSteps {
   return (steps) => {

@@ -3,13 +3,13 @@
  * computes constant lists, maps and conversions once. They cost nothing afterwards, and one that
  * fails makes the expression invalid.
  */
+import { patternProblem, preparePattern } from '../../machinery/re2';
 import type { FeatureGates } from '../../features';
 import type { CheckedExpression } from '../checker/check';
 import { isHashable, MapBuilder, unhashable } from '../collections';
 import { contains, equals, type Equality } from '../equality';
 import { callOf } from '../functions';
 import { overloadWith } from '../library-versions';
-import { patternProblem } from '../library/patterns';
 import { errorTextOf } from '../library/texts';
 import { macroOf, ProgramError, type Node, type NodeWith } from '../syntax';
 import {
@@ -180,7 +180,8 @@ class Planner {
     }
     if (PATTERN_FUNCTIONS.test(name) && typeof second?.constant === 'string') {
       const problem = patternProblem(second.constant);
-      if (problem !== undefined) this.#fail(problem);
+      if (problem === undefined) preparePattern(second.constant);
+      else this.#fail(problem);
     }
     const call = this.#call(node, name, plans);
     return CONVERSIONS.test(name) ? this.#folded(call.run, plans) : call;

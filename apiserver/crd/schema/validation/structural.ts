@@ -13,7 +13,7 @@ import {
 import { sameJson } from '../../../machinery/json';
 import type { Json } from '../../../machinery/object';
 import type { SpendSteps } from '../../../machinery/pattern-program';
-import { compilePattern, limitedSteps, StepsExceeded } from '../../../machinery/re2';
+import { limitedSteps, patternProblem, StepsExceeded } from '../../../machinery/re2';
 import type { StructuralSchema } from '../../../schema';
 import { PATTERN_STEPS_MAX } from '../values';
 import { unfoundedRules } from './completeness';
@@ -38,7 +38,7 @@ export function structuralErrors(schema: StructuralSchema, at: string): Errors {
   return errors.sort((a, b) => (textOf(a) < textOf(b) ? -1 : 1));
 }
 
-/** The errors so far, and the step budget for compiling the schema's patterns. */
+/** The errors so far, and the step budget for checking the schema's patterns. */
 interface Findings {
   readonly errors: FieldError[];
   readonly spend: SpendSteps;
@@ -164,7 +164,7 @@ function ruleErrors(schema: StructuralSchema, at: string, spend: SpendSteps): Er
     appendErrors(errors, narrowingErrors(rule, `${at}.oneOf[${String(i)}]`, spend));
   }
   if (not !== undefined) appendErrors(errors, narrowingErrors(not, `${at}.not`, spend));
-  const problem = pattern === '' ? undefined : patternProblem(pattern, spend);
+  const problem = pattern === '' ? undefined : problemOf(pattern, spend);
   if (problem !== undefined) {
     const text = `must be a valid regular expression, but isn't: ${problem}`;
     errors.push(invalidField(`${at}.pattern`, pattern, text));
@@ -172,10 +172,9 @@ function ruleErrors(schema: StructuralSchema, at: string, spend: SpendSteps): Er
   return errors;
 }
 
-function patternProblem(pattern: string, spend: SpendSteps): string | undefined {
+function problemOf(pattern: string, spend: SpendSteps): string | undefined {
   try {
-    const compiled = compilePattern(pattern, spend);
-    return compiled.kind === 'invalid' ? compiled.message : undefined;
+    return patternProblem(pattern, spend);
   } catch (error) {
     if (!(error instanceof StepsExceeded)) throw error;
     return 'the patterns of one schema are too large for keelson';
