@@ -20,7 +20,7 @@ export class MessageScreen {
     this.#context = context;
   }
 
-  /** Whether the client knows `resultPart` and dropped results. One that names no release does not. */
+  /** Whether the client knows `resultPart` and dropped results, which it shows by a release. */
   get acceptsParts(): boolean {
     return this.#acceptsParts;
   }
