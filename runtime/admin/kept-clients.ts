@@ -1,5 +1,5 @@
 /** What a restore takes over from the old data directory, so that the API's clients go on. */
-import { join, resolve } from 'node:path';
+import { join, resolve, sep } from 'node:path';
 import { flagName, type Settings } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { BACKUP_SETTINGS, SERVING_SETTINGS } from '../cluster-settings';
@@ -12,6 +12,7 @@ import {
   type ClusterFile,
   type DataPaths,
 } from '../data-dir/data-directory';
+import { ensureGitIgnore } from '../data-dir/git-ignore';
 import { readStoredSettings, SETTINGS_FILE, type StoredFlags } from '../data-dir/settings-file';
 import { loadAuthority } from '../pki/authority';
 import { pkiPaths } from '../pki/pki';
@@ -63,8 +64,9 @@ export async function readKeptClients(directory: string, nowMs: number): Promise
     // An even number is a replacement that was in progress.
     replicas: count === 0 ? undefined : count - 1 + (count % 2),
     ...(cluster?.ports && { ports: cluster.ports }),
-    warnings: rotationWarnings(old),
+    warnings: [...rotationWarnings(old), ...settingsWarnings(old, cluster, flags)],
     writeTo: (paths) => {
+      ensureGitIgnore(paths, { members: [] });
       makePrivateDirectory(paths.pki);
       for (const [index, file] of credentialFiles(paths).entries()) {
         writePrivateFile(file, texts[index] as string);
@@ -94,6 +96,25 @@ function keptFlags(root: string): StoredFlags {
       return [flag, isPath ? resolve(root, value) : value] as const;
     });
   return Object.fromEntries(entries);
+}
+
+function settingsWarnings(
+  { root }: DataPaths,
+  cluster: ClusterFile | undefined,
+  flags: StoredFlags,
+): readonly string[] {
+  const warnings = Object.entries(flags)
+    .filter(([, value]) => typeof value === 'string' && value.startsWith(root + sep))
+    .map(
+      ([flag]) =>
+        `The setting ${flag} still points into ${root}. Change it before you delete that directory.`,
+    );
+  if (cluster !== undefined) return warnings;
+  return [
+    ...warnings,
+    `${root} has no cluster.json, so the ports and the number of replicas are not kept. If it ` +
+      `also lacks ${SETTINGS_FILE}, pass the flags for backups, encryption and auditing again.`,
+  ];
 }
 
 function rotationWarnings({ pki }: DataPaths): readonly string[] {

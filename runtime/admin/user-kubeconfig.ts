@@ -77,10 +77,17 @@ function checkNames(user: string, groups: readonly string[]): void {
     );
   }
   const master = groups.find((group) => ADMIN_PROFILE.organizations.includes(group));
-  if (master === undefined) return;
+  if (master !== undefined) {
+    throw new CommandError(
+      `The group ${master} bypasses RBAC, so its rights could not be taken back. Bind the user ` +
+        'to the role cluster-admin instead.',
+    );
+  }
+  const reserved = [user, ...groups].find((name) => name.startsWith('system:'));
+  if (reserved === undefined) return;
   throw new CommandError(
-    `The group ${master} bypasses RBAC, so its rights could not be taken back. Bind the user ` +
-      'to the role cluster-admin instead.',
+    `Invalid name ${JSON.stringify(reserved)}: names that begin with system: belong to ` +
+      "Kubernetes' own components, and can have rights already.",
   );
 }
 

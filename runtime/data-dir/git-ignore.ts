@@ -6,12 +6,29 @@ import { writePrivateFile, type ClusterFile, type DataPaths } from './data-direc
 const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up|keelson-settings)\.json.*)$/;
 const LEFTOVER = /\.keelson-\d+\.tmp$|^\.keelson-unfinished$/;
 
-/** Writes `.gitignore`, unless there is one or it would hide a user's files (`--data-dir .`). */
+/** What is hidden beside a user's files, with the members that may be added later. */
+const PRIVATE_ENTRIES = [
+  'pki',
+  'logs',
+  'lock',
+  'kubeconfig',
+  'removed-*',
+  'replica-*',
+  'cluster.json*',
+  'up.json*',
+  '*.keelson-*.tmp',
+];
+
+/** Writes `.gitignore`, unless there is one. It hides no file of a user (`--data-dir .`). */
 export function ensureGitIgnore(
   { root }: DataPaths,
   { members }: Pick<ClusterFile, 'members'>,
 ): void {
   const isOwn = (entry: string): boolean =>
     OWN_ENTRY.test(entry) || LEFTOVER.test(entry) || members.some(({ name }) => name === entry);
-  if (readdirSync(root).every(isOwn)) writePrivateFile(join(root, '.gitignore'), '*\n');
+  const entries = readdirSync(root);
+  if (entries.includes('.gitignore')) return;
+  const named = [...PRIVATE_ENTRIES, ...members.map(({ name }) => name)];
+  const patterns = entries.every(isOwn) ? ['*'] : named.map((name) => `/${name}`);
+  writePrivateFile(join(root, '.gitignore'), `${patterns.join('\n')}\n`);
 }

@@ -52,6 +52,8 @@ t.test('a user gets the name, the groups and the expiry, and then what is bound'
   for (const [change, expected] of [
     [{ server: 'https://other.example.com' }, /--tls-san other.example.com/],
     [{ server: 'api.example.com:6443' }, /must be a URL/],
+    [{ user: 'system:kube-controller-manager' }, /begin with system:/],
+    [{ groups: ['system:nodes'] }, /begin with system:/],
     [{ user: '' }, /Invalid name/],
     [{ groups: ['a\n'] }, /Invalid name/],
     [{ nowMs: endMs + 3_650 * DAY_MS }, /keelson certs renew/],

@@ -38,6 +38,7 @@ t.test('kubeconfigs and tokens outlast the loss of the data, and a watch gets 41
   const flags = ['--data-dir', at('new'), '--keep-clients', at('old')];
   const { stdout } = await keelson(['snapshot', 'restore', at('backup'), ...flags]);
   t.match(stdout, /\(replicas: 1\).*Kubeconfigs and service account tokens/s);
+  t.equal(readFileSync(at('new', '.gitignore'), 'utf8'), '*\n');
   const restored = await ProcessCluster.start([], { dataDir: at('new') });
   t.teardown(() => restored.destroy());
   t.match(restored.output, `--quota-bytes=${2 ** 30}`);
@@ -66,14 +67,18 @@ t.test('the old directory is checked, and its paths keep their meaning', async (
   const read = (directory = old.root) => readKeptClients(directory, Date.now());
   const kept = await read();
   t.equal(kept.replicas, 5);
-  t.strictSame(kept.warnings, []);
+  t.equal(kept.warnings.length, 1);
+  t.match(kept.warnings[0], /token-file still points into/);
   kept.writeTo(dataPaths(join(root, 'new')));
   const expected = { 'token-file': join(old.root, 'tokens'), 'audit-log-path': '-', port: 1 };
   t.strictSame(readStoredSettings(join(root, 'new')).flags, expected);
 
   rmSync(old.cluster);
   writeRotationState(old.pki, { step: 'reissue', isComplete: true });
-  t.match(await read(), { replicas: undefined, warnings: [/trusts both/] });
+  t.match(await read(), {
+    replicas: undefined,
+    warnings: [/trusts both/, /token-file/, /no cluster.json/],
+  });
   writeFileSync(join(old.pki, 'api-ca.key'), readFileSync(join(old.pki, 'store-ca.key')));
   await t.rejects(read(), /api-ca.key does not match/);
   const dataDir = join(root, 'prod');

@@ -37,7 +37,6 @@ const REMEMBERED = new Set<string>([
     'featureGates',
     'enableAdmissionPlugins',
     'controllers',
-    'enablePriorityAndFairness',
     'serviceClusterIpRange',
     'serviceAddress',
     'workloads',
@@ -54,6 +53,7 @@ export function isRemembered(name: string, value: unknown): boolean {
   // A migration stops the API servers for one start.
   if (name === 'apiservers') return value !== 0;
   if (name === 'anonymousAuth') return value === false;
+  if (name === 'enablePriorityAndFairness') return value === true;
   return REMEMBERED.has(name);
 }
 
