@@ -11,7 +11,6 @@ import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage, Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import {
-  checkServerIdentity,
   createSecureContext,
   TLSSocket,
   type ConnectionOptions,
@@ -29,7 +28,8 @@ import type {
   Network,
   Protocol,
 } from '../ports/network';
-import { chainOf, nextExpiryMs, trustAnchors, verifiedAs, withoutExpired } from '../tls';
+import { chainOf, checkServerName, nextExpiryMs, trustAnchors } from '../tls';
+import { verifiedAs, withoutExpired } from '../tls';
 import { isLoopback } from './address';
 import { checkAlternativeNames } from './alternative-names';
 import type { ConnectionLimit } from './connection-limit';
@@ -291,7 +291,7 @@ export class WsNetwork implements Network {
       minVersion: 'TLSv1.3',
       ciphers: rules?.ciphers,
     });
-    const check: typeof checkServerIdentity = (host, shown) => {
+    const check: typeof checkServerName = (host, shown) => {
       const reason = rules?.checkCertificate?.(
         new X509Certificate(shown.raw),
         chainOf(shown)
@@ -299,7 +299,7 @@ export class WsNetwork implements Network {
           .map((der) => new X509Certificate(der)),
       );
       if (reason !== undefined) return new Error(reason);
-      return (rules?.ignoresCommonName ? checkAlternativeNames : checkServerIdentity)(host, shown);
+      return (rules?.ignoresCommonName ? checkAlternativeNames : checkServerName)(host, shown);
     };
     return {
       secureContext: this.#secureContext,

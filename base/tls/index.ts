@@ -5,7 +5,7 @@ export { ClientTrust } from './client-trust';
 export { onCertificateExpiry } from './connection-expiry';
 export { nextExpiryMs, withoutExpired } from './expiry';
 export { chainOf, leadsTo, peerChainOf, type PeerChain } from './peer-chain';
-export { verifiedAs } from './server-name';
+export { checkServerName, verifiedAs } from './server-name';
 export { certificatesIn, trustAnchors } from './trust-anchors';
 export { validityOf, type Validity } from './validity';
 export { parseFromStream } from './http1-parsing';
