@@ -39,7 +39,7 @@ export type CompiledPattern =
 const SIZE_MAX = 10_000;
 /** Steps charged for compiling one instruction, which takes 2 to 5 µs. */
 const COMPILE_STEPS = 100;
-/** The same for parsing alone. */
+/** Steps charged for parsing one instruction. */
 const PARSE_STEPS = 10;
 const TOO_LARGE = 'error parsing regexp: expression too large';
 

@@ -1,4 +1,5 @@
 /** The writer of etcd's file, judged by keelson's reader. cluster-test/differential/etcd has etcd's verdict. */
+import { EventEmitter, once } from 'node:events';
 import { deepStrictEqual } from 'node:assert';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -58,6 +59,7 @@ function memberOf(t: Test, store: StateStore) {
   const clock = new ManualClock();
   const real = new RealDisk(directory);
   const seen = { openFiles: 0, freeBytes: Infinity, warning: '', onSpill: (): void => undefined };
+  const files = new EventEmitter();
   const disk: ScratchDisk = {
     remove: (path) => real.remove(path),
     freeBytes: () => Promise.resolve(seen.freeBytes),
@@ -68,6 +70,7 @@ function memberOf(t: Test, store: StateStore) {
       seen.openFiles += 1;
       file.close = () => {
         seen.openFiles -= 1;
+        if (seen.openFiles === 0) files.emit('none');
         return close();
       };
       return file;
@@ -85,7 +88,7 @@ function memberOf(t: Test, store: StateStore) {
     writeFileSync(path, bytes);
     return { path, bytes };
   };
-  return { directory, clock, seen, download, save };
+  return { directory, clock, seen, files, download, save };
 }
 
 function restore(source: string, skipHashCheck = false): Promise<StateStore> {
@@ -313,7 +316,7 @@ t.test('a store that is spooled to disk', async (t) => {
   });
 
   await t.test('frees the file of a client that leaves or stalls', async (t) => {
-    const { download, seen, clock, directory } = memberOf(t, bench.store);
+    const { download, seen, files, clock, directory } = memberOf(t, bench.store);
     const leaving = download();
     const stalling = [download(), download(), download()] as const;
     for (const each of [leaving, ...stalling]) await each.next();
@@ -324,7 +327,7 @@ t.test('a store that is spooled to disk', async (t) => {
     clock.advance(150_000);
     t.equal(seen.openFiles, 3, 'a link of 10 kB/s takes that long for one buffer');
     clock.advance(150_000);
-    t.equal(seen.openFiles, 0);
+    await once(files, 'none');
     for (const each of stalling) await t.rejects(each.next(), /idle/);
     const abort = new AbortController();
     seen.onSpill = () => abort.abort(new Error('left during the export'));

@@ -33,6 +33,7 @@ export class Spool {
   #file: DiskFile | undefined;
   #fileBytes = 0;
   #isClosed = false;
+  #closed: Promise<void> | undefined;
 
   constructor(disk: ScratchDisk) {
     this.#disk = disk;
@@ -63,7 +64,11 @@ export class Spool {
   }
 
   /** Frees the file, and fails the calls that wait. Idempotent. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
     this.#isClosed = true;
     this.#first.length = 0;
     // A write may be about to create the file.

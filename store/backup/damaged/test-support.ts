@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
 import { isInRange } from '../../key-range';
+import { plainAuth } from '../../state/test-support';
 import type { KeyValue } from '../../kv';
 import type { Content, MemberCopy } from '../../test-support/salvaged-member';
 
@@ -27,7 +28,8 @@ export function unreported(member: Content, { keys, state, report }: Salvaged): 
   if (!said.includes('Leases may') && !isSame(leases(member.state), leases(state))) {
     wrong.push('leases');
   }
-  if (!said.includes('Users') && !isSame(member.state.auth(), state.auth())) wrong.push('users');
+  const hasSameUsers = isSame(plainAuth(member.state.auth()), plainAuth(state.auth()));
+  if (!said.includes('Users') && !hasSameUsers) wrong.push('users');
   if (member.state.auth().isEnabled && !state.auth().isEnabled && !said.includes('is OFF')) {
     wrong.push('open');
   }
