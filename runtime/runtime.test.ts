@@ -183,9 +183,8 @@ t.test('a configuration error ends the start although restarts are on', async (t
     startCluster({ ...options, auditPolicyFile, auditLogPath: options.dataDir }),
     /audit log .*: EISDIR/,
   );
-  const ignored = readFileSync(join(options.dataDir, '.gitignore'), 'utf8').split('\n');
-  t.notOk(ignored.includes('*'), 'that would hide policy.yaml');
-  t.ok(['/pki', '/kubeconfig', '/replica-1'].every((each) => ignored.includes(each)));
+  const ignored = readFileSync(join(options.dataDir, '.gitignore'), 'utf8');
+  t.match(ignored, /^\/pki\n(\/.+\n)+\/replica-1\n$/, 'by name, since * would hide policy.yaml');
   const member = dataPaths(options.dataDir).member('replica-1');
   mkdirSync(member, { recursive: true });
   writeFileSync(join(member, 'member.json'), '{');

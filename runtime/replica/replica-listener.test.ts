@@ -7,6 +7,7 @@ import { addProcessMetrics } from '../../base/node/process-metrics';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import type { MemberId } from '../../raft';
+import { ClientMemory } from '../../store/client-memory';
 import { storeError, type Alarms, type MemberStatus, type Revision } from '../../store';
 import { KV, Watch } from '../../store/etcd/proto';
 import type { Replica, ReplicaFigures } from '../../store/replica';
@@ -331,7 +332,7 @@ t.test('the process metrics follow the process', { skip: process.platform !== 'l
 t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async (t) => {
   // Who asks for a page asks nothing of the store.
   const kv = { as: () => kv };
-  const replica = { gap: 'rebuilt', figures: () => HEALTHY, kv };
+  const replica = { gap: 'rebuilt', figures: () => HEALTHY, kv, clientMemory: new ClientMemory() };
   const face = new EtcdFace(new RealClock());
   const network = new WsNetwork({ security: { kind: 'plaintext' }, web: face });
   const listener = await network.listen('127.0.0.1:0', () => undefined);

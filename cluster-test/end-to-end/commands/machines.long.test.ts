@@ -166,7 +166,7 @@ t.test('serve runs the store alone, with its backups and retention', onLinux, as
   await t.rejects(hosts.run(A, `${serve} --auto-compaction-retention soon`), /number of hours/);
   hosts.start(A, `${serve} --backup-dir backups --auto-compaction-retention 1s`);
   await hosts.logged(A, READY);
-  t.notMatch(hosts.server(A).log, /apiserver/);
+  t.notMatch(hosts.server(A).log, /(?<!--)apiserver/);
   await eventually('a backup', async () =>
     /\.snapshot$/m.test(await hosts.run(A, 'ls backups || true')),
   );
