@@ -1,27 +1,10 @@
-/** Bugs in linearizable reads. */
+/** Bugs in linearizable reads, in Raft and in the caches above it. */
 import { cluster, sim, test, type Mutant } from './mutant';
 
-const READS = test('raft/core/read-index');
-const SCRIPTS = test('raft/core/scripts');
-const LEASE_READS = test('raft/node/stall');
-const LEASE_READ = test('store/replica/lease-read');
-
-/** Mutants of ReadIndex and lease reads. */
+/** Each serves a stale read. */
 export const READ_MUTANTS: readonly Mutant[] = [
   {
-    name: '9 reads are answered before a commit in the term',
-    rule: 'R80',
-    patches: [
-      {
-        file: 'raft/core/read-index.ts',
-        old: `return state.leaderReads.waiting.length > 0 && hasCommittedInTerm(state);`,
-        new: `return state.leaderReads.waiting.length > 0;`,
-      },
-    ],
-    killers: [READS, SCRIPTS, sim()],
-  },
-  {
-    name: '9b a read is answered without a round',
+    name: 'a read is answered without a round',
     rule: 'R81',
     patches: [
       {
@@ -30,34 +13,15 @@ export const READ_MUTANTS: readonly Mutant[] = [
         new: `    if (batch.number > Math.max(confirmed, batch.number)) return;`,
       },
     ],
-    killers: [READS, SCRIPTS, sim(), cluster('wake-deposed')],
-  },
-  ...(
-    [
-      ['of any term', `term !== state.term || `, ``],
-      ['before a commit in the term', ` || !hasCommittedInTerm(state)) return`, `) return`],
-      ['without a quorum', `(id) => id === from || id === state.config.id`, `() => true`],
-    ] as const
-  ).map(([when, old, changed]) => ({
-    name: `a request confirms its own read ${when}`,
-    rule: 'R87',
-    patches: [{ file: 'raft/core/read-index.ts', old, new: changed }],
-    killers: [READS],
-  })),
-  {
-    name: 'a sole voter reads before a commit in the term',
-    rule: 'R80',
-    patches: [
-      {
-        file: 'raft/core/read-index.ts',
-        old: `isAlone && hasCommittedInTerm(state)`,
-        new: `isAlone`,
-      },
+    killers: [
+      test('raft/core/read-index'),
+      test('raft/core/scripts'),
+      sim(),
+      cluster('wake-deposed'),
     ],
-    killers: [READS],
   },
   {
-    name: '10 any acknowledgement confirms the newest reads',
+    name: 'any acknowledgement confirms the newest reads',
     rule: 'R81',
     patches: [
       {
@@ -71,28 +35,16 @@ export const READ_MUTANTS: readonly Mutant[] = [
         new: `if (reads.lastBatch === 0) return;`,
       },
     ],
-    killers: [READS, SCRIPTS, sim()],
+    killers: [test('raft/core/read-index'), test('raft/core/scripts'), sim()],
   },
   {
-    name: '11 a lease is measured in ticks alone, which a stopped process does not count',
+    name: 'a lease is measured by the wall clock',
     rule: 'R84',
     patches: [
       {
         file: 'raft/node/lease-reads.ts',
-        old: `if (this.#options.clock.monotonicMs() - since.ms < this.#leaseMs) return lease.index;`,
-        new: `if (since.ms >= 0) return lease.index;`,
-      },
-    ],
-    killers: [LEASE_READS],
-  },
-  {
-    name: '11b a lease is measured by the wall clock',
-    rule: 'R84',
-    patches: [
-      {
-        file: 'raft/node/lease-reads.ts',
-        old: `if (this.#options.clock.monotonicMs() - since.ms < this.#leaseMs) return lease.index;`,
-        new: `if (this.#options.clock.wallMs() - since.ms < this.#leaseMs) return lease.index;`,
+        old: `if (this.#options.clock.monotonicMs() - since.ms < this.#leaseMs)`,
+        new: `if (this.#options.clock.wallMs() - since.ms < this.#leaseMs)`,
       },
       {
         file: 'raft/node/lease-reads.ts',
@@ -100,19 +52,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
         new: `    const ms = clock.wallMs();`,
       },
     ],
-    killers: [LEASE_READS],
-  },
-  {
-    name: '11c a lease is looked at before the work alone',
-    rule: 'R84',
-    patches: [
-      {
-        file: 'raft/service/linearizable-read.ts',
-        old: `const confirmation = this.#confirmation(answersBefore);`,
-        new: `const confirmation = answersBefore === -1 ? this.#confirmation(0) : BY_QUORUM;`,
-      },
-    ],
-    killers: [LEASE_READ],
+    killers: [test('raft/node/stall')],
   },
   {
     name: 'a get reads the state of before its confirmation',
@@ -127,5 +67,31 @@ export const READ_MUTANTS: readonly Mutant[] = [
       },
     ],
     killers: [test('store/replica/snapshots/snapshot')],
+  },
+  {
+    name: 'hot range: it is served before its watch has caught up',
+    rule: 'S56',
+    patches: [
+      {
+        file: 'store/etcd/services/hot-ranges.ts',
+        old: `this.#store.openWatch(range, (validAt + 1) as Revision,`,
+        new: `this.#store.openWatch(range, 0 as Revision,`,
+      },
+    ],
+    killers: [test('store/etcd/services/hot-ranges')],
+  },
+  {
+    name: 'a cache that may be old serves consistent reads',
+    rule: 'K7',
+    patches: [
+      {
+        file: 'apiserver/cacher/freshness.ts',
+        old: `    const revision = await this.#withDeadline(request, waitMs);`,
+        new:
+          `    if (this.#cache.revision > 0) return true;\n` +
+          `    const revision = await this.#withDeadline(request, waitMs);`,
+      },
+    ],
+    killers: [test('apiserver/cacher/freshness'), cluster('isolate-apiserver,pause-follower')],
   },
 ];

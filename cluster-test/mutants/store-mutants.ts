@@ -1,25 +1,10 @@
-/** Bugs in the store's state machine. */
-import { cluster, sim, test, type Mutant } from './mutant';
+/** Bugs in apply, compaction, snapshots, backups and leases. */
+import { sim, storage, test, type Mutant } from './mutant';
 
-const STATE = test('store/state/state-store');
-const LAYOUT = test('store/state/layout');
-const RECOVERY = test('store/state/recovery');
-const SNAPSHOT = test('store/state/snapshot/snapshot');
-const HUB = test('store/watch/watch-hub');
-const KV = test('store/replica/kv');
-const CLUSTER = test('store/replica/cluster');
-const ENGINE_SET = test('store/engine/engine-set');
-const KEEPER = test('store/replica/leases/lease-keeper');
-const LESSOR = test('store/lease/lessor');
-
-/** Source of a value that differs between members, as a local clock or cache would. */
-const LOCAL = `let calls = 0;\nfunction isOdd(): boolean {\n  calls += 1;\n  return calls % 7 === 0;\n}\n`;
-const EVALUATE_DOC = `/** Evaluates the command of an entry.`;
-
-/** Mutants of apply, watches and leases. */
+/** Each loses data, or lets the members differ. */
 export const STORE_MUTANTS: readonly Mutant[] = [
   {
-    name: '16 the applied index is written before its data',
+    name: 'the applied index is written before its data',
     rule: 'R60',
     patches: [
       {
@@ -39,124 +24,31 @@ export const STORE_MUTANTS: readonly Mutant[] = [
           `import { putApplied, RecordWriter } from '../mvcc';`,
       },
     ],
-    killers: [RECOVERY, sim()],
+    killers: [test('store/state/recovery'), sim()],
   },
   {
-    name: '21 compaction removes what happened at the compact revision',
-    rule: 'S30',
+    name: 'overlay: a synced or large batch overtakes deferred writes',
+    rule: 'S8',
     patches: [
       {
-        file: 'store/state/compactor.ts',
-        old: `history.countFrom(target)`,
-        new: `history.countFrom(target + 1)`,
+        file: 'store/engine/overlay/overlay-engine.ts',
+        old: `    await this.#drain();\n    if (await this.#writeToBase(`,
+        new: `    if (await this.#writeToBase(`,
       },
     ],
-    killers: [STATE, LAYOUT, KV, sim()],
+    killers: [test('store/engine/overlay/overlay')],
   },
   {
-    name: '21b compaction removes the version that a change made too',
-    rule: 'S30',
-    patches: [
-      {
-        file: 'store/mvcc/key-index/history-queue.ts',
-        old: `if (this.#flagsOf(id) < HAS_DELETE) continue;`,
-        new: ``,
-      },
-    ],
-    killers: [STATE, LAYOUT, KV, sim()],
-  },
-  {
-    name: '23 a watcher moves on when its queue is full',
-    rule: 'S33',
-    patches: [
-      {
-        file: 'store/watch/watcher.ts',
-        old: `    if (!this.sink.push(batch)) return false;\n    this.#position = (batch.revision + 1) as Revision;`,
-        new:
-          `    const isTaken = this.sink.push(batch);\n` +
-          `    this.#position = (batch.revision + 1) as Revision;\n` +
-          `    if (!isTaken) return false;`,
-      },
-    ],
-    killers: [HUB, KV, sim(), cluster('move-clock')],
-  },
-  {
-    name: '24 progress is told to a watcher that is behind',
-    rule: 'S34',
-    patches: [
-      {
-        file: 'store/watch/watcher.ts',
-        old: `return this.state === 'synced' && this.#position <= revision + 1;`,
-        new: `return this.#position <= revision + 1;`,
-      },
-    ],
-    killers: [HUB, KV, sim()],
-  },
-  {
-    name: '25 a new leader gives no lease its time again',
-    rule: 'S41',
-    patches: [
-      {
-        file: 'store/lease/lessor.ts',
-        old: `const atMs = nowMs + remainingSeconds * 1000 + electionTimeoutMs;`,
-        new: `const atMs = nowMs + Math.min(remainingSeconds, electionTimeoutMs / 1e6);`,
-      },
-    ],
-    killers: [LESSOR, CLUSTER, sim()],
-  },
-  {
-    name: '25b the expiry that an old leader proposed counts',
-    rule: 'S40',
+    name: 'a transaction is evaluated differently on one member',
+    rule: 'S2',
     patches: [
       {
         file: 'store/state/apply/evaluate.ts',
-        old: `const leaseIds = command.term === term ? command.leaseIds : [];`,
-        new: `const leaseIds = command.term <= term ? command.leaseIds : [];`,
+        old: `/** Evaluates the command of an entry.`,
+        new:
+          `let calls = 0;\nfunction isOdd(): boolean {\n  calls += 1;\n` +
+          `  return calls % 7 === 0;\n}\n/** Evaluates the command of an entry.`,
       },
-    ],
-    killers: [STATE, LESSOR, CLUSTER, sim()],
-  },
-  {
-    name: '25c a renewal is answered without a round of leadership',
-    rule: 'S42',
-    patches: [
-      {
-        file: 'store/replica/leases/lease-keeper.ts',
-        old: `await this.#options.confirmLeader();`,
-        new: `void this.#options.confirmLeader().catch(() => undefined);`,
-      },
-    ],
-    killers: [KEEPER, KV, CLUSTER, sim()],
-  },
-  {
-    name: '25d the lessor starts before the first own entry is applied',
-    rule: 'S41',
-    patches: [
-      {
-        file: 'store/replica/leases/lease-keeper.ts',
-        old: `if (this.#appliedTerm === term) this.#leading.advanced();`,
-        new: `if (this.#appliedTerm <= term) this.#leading.advanced();`,
-      },
-    ],
-    killers: [KEEPER, KV, CLUSTER, sim()],
-  },
-  {
-    name: '25e a renewal is promised while the end is proposed',
-    rule: 'S43',
-    patches: [
-      {
-        file: 'store/replica/leases/lease-term.ts',
-        old: `if (changes.some(({ kind }) => kind === 'end')) {`,
-        new: `if (lease.ttlSeconds === 0) {`,
-      },
-    ],
-    killers: [test('store/replica/leases/lease-timing'), CLUSTER, sim()],
-  },
-  {
-    name: '26 a transaction is evaluated differently on one member',
-    rule: 'S2',
-    patches: [
-      { file: 'store/state/apply/evaluate.ts', old: EVALUATE_DOC, new: `${LOCAL}${EVALUATE_DOC}` },
       {
         file: 'store/state/apply/evaluate.ts',
         old: `const txn = isTxn ? command.txn :`,
@@ -166,61 +58,33 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     killers: [sim()],
   },
   {
-    name: '27 a condition of one member decides which leases end',
-    rule: 'S2',
+    name: 'compaction removes what happened at the compact revision',
+    rule: 'S30',
     patches: [
-      { file: 'store/state/apply/evaluate.ts', old: EVALUATE_DOC, new: `${LOCAL}${EVALUATE_DOC}` },
       {
-        file: 'store/state/apply/evaluate.ts',
-        old: `const expired = leaseIds.filter((leaseId) => state.lease(leaseId) !== undefined);`,
-        new: `const expired = leaseIds.filter((leaseId) => state.lease(leaseId) && !isOdd());`,
+        file: 'store/state/compactor.ts',
+        old: `history.countFrom(target)`,
+        new: `history.countFrom(target + 1)`,
       },
     ],
-    killers: [sim()],
+    killers: [
+      test('store/state/state-store'),
+      test('store/state/layout'),
+      test('store/replica/kv'),
+      sim(),
+    ],
   },
   {
-    name: '28 the checksum of a value is not looked at',
-    rule: 'S7',
+    name: 'removal passes a pinned revision',
+    rule: 'S30',
     patches: [
       {
-        file: 'store/mvcc/checked-record.ts',
-        old: `if (crc32(body, crc32(key)) === recordCrc(value)) return body;`,
-        new: `if (recordCrc(value) >= 0) return body;`,
+        file: 'store/state/removal.ts',
+        old: `Math.min(retainer.removableBelow, views.pinnedRevision)`,
+        new: `retainer.removableBelow`,
       },
     ],
-    killers: [STATE, RECOVERY, LAYOUT],
-  },
-  {
-    name: 'a superseded version is not kept',
-    rule: 'S24',
-    patches: [
-      {
-        file: 'store/mvcc/key-index/key-index.ts',
-        old: `    numbers[at * ENTRY_NUMBERS + HISTORY] = id;\n`,
-        new: ``,
-      },
-    ],
-    killers: [STATE, LAYOUT, KV, sim()],
-  },
-  {
-    name: 'the journal keeps a number of records, flushed or not',
-    rule: 'S5',
-    patches: [
-      {
-        file: 'store/state/state-store.ts',
-        old: `    const stall = faults('applyBeforeBatch');`,
-        new:
-          `    const { index } = batch.position.applied;\n` +
-          `    if (index > 20) batch.records.delete(journalKey(index - 20));\n` +
-          `    const stall = faults('applyBeforeBatch');`,
-      },
-      {
-        file: 'store/state/state-store.ts',
-        old: `import { Compactor } from './compactor';`,
-        new: `import { Compactor } from './compactor';\nimport { journalKey } from '../mvcc';`,
-      },
-    ],
-    killers: [RECOVERY, STATE, sim()],
+    killers: [storage()],
   },
   {
     name: 'a received state is used without a pointer to it',
@@ -228,14 +92,16 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/engine/level/level-engine-set.ts',
-        old: `    await this.#directories.pointTo(generation);\n        this.#pointer = generation;`,
+        old:
+          `    await this.#directories.pointTo(generation);\n` +
+          `        this.#pointer = generation;`,
         new: `    this.#pointer = generation;`,
       },
     ],
-    killers: [ENGINE_SET],
+    killers: [test('store/engine/engine-set')],
   },
   {
-    name: '29 a snapshot leaves out the leases',
+    name: 'a snapshot leaves out the leases',
     rule: 'R43',
     patches: [
       {
@@ -244,18 +110,88 @@ export const STORE_MUTANTS: readonly Mutant[] = [
         new: `      yield chunk.filter(({ key }) => key[0] !== NAMESPACE.lease);`,
       },
     ],
-    killers: [SNAPSHOT],
+    killers: [test('store/state/snapshot/snapshot')],
   },
   {
-    name: 'without the strict checks, an unstarted learner is promoted',
-    rule: 'R58',
+    name: 'file transfer: the overlay is not drained for the capture',
+    rule: 'S74',
     patches: [
       {
-        file: 'store/replica/membership/replica-membership.ts',
-        old: `learner?.matchIndex ?? 0`,
-        new: `learner?.matchIndex || list.lastIndex`,
+        file: 'store/engine/overlay/overlay-engine-set.ts',
+        old: `overlay.settle().then(capture)`,
+        new: `capture()`,
       },
     ],
-    killers: [test('store/replica/membership/membership')],
+    killers: [test('store/replica/snapshots/snapshot-files')],
+  },
+  {
+    name: 'a backup lacks the changes at the compact revision',
+    rule: 'S30',
+    patches: [
+      {
+        file: 'store/state/snapshot/state-export.ts',
+        old: `compactDone: pinnedRevision,`,
+        new: `compactDone: pinnedRevision + 1,`,
+      },
+    ],
+    killers: [test('runtime/etcd/snapshot/etcd-file')],
+  },
+  {
+    name: 'undelete overwrites a concurrent write to the first key of a batch',
+    rule: 'undelete loses every race',
+    patches: [
+      {
+        file: 'runtime/undelete/apply.ts',
+        old: `compare: batch.map(`,
+        new: `compare: batch.slice(1).map(`,
+      },
+    ],
+    killers: [test('cli/commands/undelete/undelete')],
+  },
+  {
+    name: 'the expiry that an old leader proposed counts',
+    rule: 'S40',
+    patches: [
+      {
+        file: 'store/state/apply/evaluate.ts',
+        old: `const leaseIds = command.term === term ? command.leaseIds : [];`,
+        new: `const leaseIds = command.term <= term ? command.leaseIds : [];`,
+      },
+    ],
+    killers: [
+      test('store/state/state-store'),
+      test('store/lease/lessor'),
+      test('store/replica/cluster'),
+      sim(),
+    ],
+  },
+  {
+    name: 'a renewal is answered without a round of leadership',
+    rule: 'S42',
+    patches: [
+      {
+        file: 'store/replica/leases/lease-keeper.ts',
+        old: `await this.#options.confirmLeader();`,
+        new: `void this.#options.confirmLeader().catch(() => undefined);`,
+      },
+    ],
+    killers: [
+      test('store/replica/leases/lease-keeper'),
+      test('store/replica/kv'),
+      test('store/replica/cluster'),
+      sim(),
+    ],
+  },
+  {
+    name: 'a renewal counts from when its response is read',
+    rule: 'S47',
+    patches: [
+      {
+        file: 'store/client/lease.ts',
+        old: `this.#lostAtMs = sentMs + ttlMs`,
+        new: `this.#lostAtMs = clock.monotonicMs() + ttlMs`,
+      },
+    ],
+    killers: [test('store/client/lock')],
   },
 ];
