@@ -28,7 +28,7 @@ RUN cd /usr/local/bin \
  && etcd --version
 # As in runtime/malloc-tuning.ts, which would otherwise restart the process to set them.
 ENV MALLOC_ARENA_MAX=2 GLIBC_TUNABLES=glibc.malloc.mxfast=0:glibc.malloc.tcache_count=256
-# runtime/etcd/member/other-data.ts recognizes the image by this directory.
+# setup/data-dir/etcd/other-data.ts recognizes the image by this directory.
 WORKDIR /var/lib/etcd
 EXPOSE 2379 2380
 ENTRYPOINT []

@@ -119,18 +119,21 @@ module.exports = tseslint.config(
   },
   {
     // Rule S61: a file or directory that was not synced may be gone after a power cut.
-    files: ['{apiserver,base,cli,raft,runtime,store,workloads}/**'],
+    files: [
+      '{admin,apiserver,backup,base,cli,raft,runtime,setup,store,supervisor,workloads}/**',
+      'testing/{memory,manifests}/**',
+      'ui/server/**',
+    ],
     ignores: [
       '**/*.test.ts',
       '**/test-support{.ts,/**}',
       'base/files/durable.ts',
-      'base/node/real-disk.ts',
+      'base/node/disk/real-disk.ts',
       // Locks, caches, logs, reports and the list of running processes need not survive.
-      'base/node/{compiled-code,directory-lock,file-lock}.ts',
+      'base/node/{compiled-code,disk/{directory-lock,file-lock,spill-file}}.ts',
       'cli/commands/{explore/explore,up/detach}.ts',
       'runtime/library/store/shared/{deadline-file,lock-owners,shared-directory}.ts',
-      'runtime/{apiserver/audit-file,cluster/up-file,cluster/supervisor/child-process}.ts',
-      'runtime/admin/spill-file.ts',
+      '{runtime/apiserver/audit-file,setup/connect/up-file,supervisor/children/child-process}.ts',
     ],
     rules: {
       'no-restricted-imports': [
@@ -159,44 +162,48 @@ module.exports = tseslint.config(
   },
   {
     // Backups, certificates and logs may lie on a volume that hangs, and must not freeze a member.
-    files: ['{apiserver,base,raft,runtime,store,workloads}/**'],
+    files: ['{apiserver,backup,base,raft,runtime,setup,store,supervisor,workloads}/**'],
     ignores: [
       '**/*.test.ts',
       '**/test-support{.ts,/**}',
       // The member's or supervisor's own directory, without which it cannot serve anyway.
       'base/files/**',
-      'base/node/{directory-lock,disk-worker,file-lock,free-bytes,held-directory,keep-owner}.ts',
-      'runtime/{data-dir,library/store/shared}/**',
-      'runtime/cluster/{up-file,up-members,supervisor/child-process}.ts',
+      'base/node/disk/{directory-lock,disk-worker,file-lock,free-bytes,held-directory,keep-owner}.ts',
+      '{setup/data-dir,runtime/library/store/shared}/**',
+      '{setup/connect/up-file,supervisor/{up-members,children/child-process}}.ts',
       'store/engine/level/verification/unverified-links.ts',
       // The kernel's files, and keelson's own installation.
-      'base/node/{inherited-descriptors,level-descriptors,memory-limit,open-files-limit,process-metrics}.ts',
-      'base/node/{api-files,child-process,compiled-code,is-executable,package-info}.ts',
+      'base/node/process/{inherited-descriptors,level-descriptors,memory-limit,open-files-limit,process-metrics}.ts',
+      'base/node/{api-files,compiled-code,package-info,process/{child-process,is-executable}}.ts',
       // A path that has just been denied, so its volume responds.
-      'base/node/denial.ts',
+      'base/node/disk/denial.ts',
       // Steps that end before the process serves.
       'runtime/apiserver/{check-options,front-proxy,last-version,oidc-flags}.ts',
-      'runtime/cluster/{replica-ports,separate-copy,machines/check-bundle}.ts',
-      'runtime/etcd/member/{certificates,dismissal,new-cluster,other-data,peer-access,retire-etcd}.ts',
+      '{supervisor/{replica-ports,separate-copy},setup/machines/check-bundle}.ts',
+      'runtime/etcd/member/{certificates,dismissal,new-cluster,peer-access}.ts',
       'runtime/library/{raft/options,store/member/{open-member,plan}}.ts',
       'runtime/{malloc-tuning,replica/{known-peers,reused-bundle}}.ts',
-      'runtime/memory/{memory-cluster.ts,manifests/**}',
       // Commands, whose process has no member. An embedded member saves its own snapshots.
-      'runtime/admin/!(library-snapshot|snapshot-target).ts',
-      'runtime/{etcd/check,undelete}/**',
-      'runtime/client/{command-access,library-access,control/{target,kubeconfig/exec-plugin}}.ts',
-      'runtime/{cluster/{stop-cluster,machines/admin-directory},pki/rotation-files}.ts',
-      'runtime/etcd/snapshot/{convert,etcd-file-check,stopped-etcd,takeover}.ts',
+      'backup/{offline,restore}/**',
+      'backup/read/{backup-{identity,kind,versions},gzipped-backup,indexed-backup}.ts',
+      'backup/save/!(library-snapshot|snapshot-target).ts',
+      'backup/etcd/{convert,etcd-file-check,takeover}.ts',
+      'base/node/disk/spill-file.ts',
+      'setup/{kubeconfig/exec-plugin,machines/admin-directory,pki/rotation-files}.ts',
+      'supervisor/stop-cluster.ts',
     ],
     rules: { 'keelson/no-blocking-file-call': 'error' },
   },
   {
     // A child that Node.js starts inherits the files of every store that is open in the process.
-    files: ['{apiserver,base,bin,cli,raft,runtime,store,testing,workloads}/**'],
+    files: [
+      '{admin,apiserver,backup,base,bin,cli,raft,runtime,setup,store,supervisor,testing,workloads}/**',
+      'ui/server/**',
+    ],
     ignores: [
       '**/*.test.ts',
       '**/test-support{.ts,/**}',
-      'base/node/{child-process,inheritance,open-files-limit}.ts',
+      'base/node/process/{child-process,inheritance,open-files-limit}.ts',
     ],
     rules: {
       'no-restricted-modules': ['error', 'child_process', 'node:child_process'],
@@ -207,13 +214,13 @@ module.exports = tseslint.config(
             {
               regex: '^(node:)?(child_process|cluster)$',
               allowTypeImports: true,
-              message: 'Use base/node/child-process.ts.',
+              message: 'Use base/node/process/child-process.ts.',
             },
             {
               regex: '^(node:)?worker_threads$',
               importNames: ['Worker'],
               allowTypeImports: true,
-              message: 'Use base/node/inheritance.ts.',
+              message: 'Use base/node/process/inheritance.ts.',
             },
           ],
         },
@@ -232,7 +239,7 @@ module.exports = tseslint.config(
     rules: { 'keelson/no-raw-output': 'error' },
   },
   {
-    files: ['ui/**'],
+    files: ['ui/{model,page}/**'],
     rules: {
       'no-restricted-syntax': [
         'error',

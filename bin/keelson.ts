@@ -2,7 +2,7 @@
 /** The `keelson` command: loads `cli/main`, which the build bundles into `main.js`. */
 import { enableCompileCache } from 'node:module';
 import { join } from 'node:path';
-import { keepNextTickFast } from '../base/node/next-tick';
+import { keepNextTickFast } from '../base/node/process/next-tick';
 import { restartWithMallocSettings } from '../runtime/malloc-tuning';
 
 const BUNDLE = join(__dirname, 'main.js');

@@ -3,7 +3,7 @@ import type { SendHandle } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { connect, createServer, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
-import { ignoreStraySignals } from '../base/node/stray-signals';
+import { ignoreStraySignals } from '../base/node/process/stray-signals';
 import type { SocketReply, SocketRequest } from '../testing/images/network/socket-maker';
 
 function reply(message: SocketReply, handle?: SendHandle, onSent?: () => void): void {

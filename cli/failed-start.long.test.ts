@@ -5,7 +5,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { runToEnd } from '../base/node/child-process';
+import { runToEnd } from '../base/node/process/child-process';
 import { builtPath } from '../base/node/package-info';
 import { nullLogger } from '../base/ports/logger';
 import { reserveAddress } from '../base/test-support/free-ports';

@@ -3,7 +3,7 @@
  * for each of libuv's threads, so it would never finish.
  */
 import { setTimeout } from 'node:timers/promises';
-import { helperEnvironment } from '../base/node/inheritance';
+import { helperEnvironment } from '../base/node/process/inheritance';
 
 /** A call that is still running after this long counts as hung. */
 const HUNG_MS = 2_000;

@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import { RealClock } from '../base/node';
 import { packageVersion } from '../base/node/package-info';
-import type { StoreOptions } from '../runtime/options';
+import type { StoreOptions } from '../setup/settings/options';
 import { escapeLines } from '../base/encoding/escape-controls';
 import { registerApiServer } from './commands/apiserver/command';
 import { registerCerts } from './commands/certs/command';
@@ -128,6 +128,6 @@ async function checkStoreIsRunning(command: Command): Promise<void> {
   if (!isClient || ['apiserver', 'status'].includes(command.name())) return;
   if (command.name() === 'du' && command.getOptionValue('backup') !== undefined) return;
   const { rejectStoppedCluster } =
-    require('../runtime/data-dir/stopped') as typeof import('../runtime/data-dir/stopped');
+    require('../setup/data-dir/stopped') as typeof import('../setup/data-dir/stopped');
   await rejectStoppedCluster(command.opts<StoreOptions>(), new RealClock());
 }

@@ -14,16 +14,16 @@ import {
   StderrLogger,
   systemRandom,
 } from '../base/node';
-import { explainDenial } from '../base/node/denial';
+import { explainDenial } from '../base/node/disk/denial';
 import { throttleWarnings } from '../runtime/apiserver/throttled-logger';
-import { ownDirectory } from '../runtime/data-dir/own-directories';
-import type { LogOptions } from '../runtime/options';
+import { ownDirectory } from '../setup/data-dir/own-directories';
+import type { LogOptions } from '../setup/settings/options';
 import type { RunningService, ServiceContext } from '../runtime/service';
 import {
   openChildChannel,
   REMOVED_EXIT_CODE,
   type ChildChannel,
-} from '../runtime/cluster/supervisor/child-channel';
+} from '../supervisor/children/child-channel';
 import { exitAtOnce, hasHungFileCall, watchFileCalls } from './hung-exit';
 
 /** A stop that takes longer than this is cut off: an orphan is worse than an unclean end. */

@@ -28,4 +28,4 @@ export {
   type UserInfo,
 } from '../apiserver/auth';
 export { forbidden } from '../apiserver/machinery/status';
-export { NodeHttpsClient } from '../base/node/https-client';
+export { NodeHttpsClient } from '../base/node/network/https-client';

@@ -1,8 +1,8 @@
 /** The settings of glibc's malloc for keelson's own processes. It reads them only at the start. */
 import { readFileSync } from 'node:fs';
-import { execWouldCloseDescriptors } from '../base/node/inherited-descriptors';
-import { isExecutable } from '../base/node/is-executable';
-import { isMemoryScarce } from '../base/node/memory-limit';
+import { execWouldCloseDescriptors } from '../base/node/process/inherited-descriptors';
+import { isExecutable } from '../base/node/process/is-executable';
+import { isMemoryScarce } from '../base/node/process/memory-limit';
 
 type Environment = Readonly<Record<string, string>>;
 

@@ -9,7 +9,7 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
-import { isMemoryScarce } from '../base/node/memory-limit';
+import { isMemoryScarce } from '../base/node/process/memory-limit';
 
 const MIB = 1024 * 1024;
 const IS_NODE = !('Bun' in globalThis || 'Deno' in globalThis);

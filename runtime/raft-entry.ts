@@ -30,6 +30,6 @@ export type {
 export { SeededRandom, type Random } from '../base/ports/random';
 
 export { RealClock } from '../base/node/real-clock';
-export { RealDisk } from '../base/node/real-disk';
-export { systemRandom } from '../base/node/real-random';
+export { RealDisk } from '../base/node/disk/real-disk';
+export { systemRandom } from '../base/node/crypto/real-random';
 export { createNetwork, type NetworkOptions, type RaftTls } from './library/raft/create-network';

@@ -3,7 +3,7 @@ import type { Clock } from '../base/ports/clock';
 import type { Logger } from '../base/ports/logger';
 import type { Random } from '../base/ports/random';
 import { describeWithCauses } from '../base/thrown';
-import type { BackupStatus } from './cluster/backups/status';
+import type { BackupStatus } from '../backup/schedule/status';
 
 /** What the caller provides to a service. */
 export interface ServiceContext {

@@ -16,8 +16,8 @@ export type {
   WatchStatus,
 } from '../apiserver/control';
 export type { PodMatch, PodRuleSpec, PodRuleStatus } from '../workloads';
-export type { ApplyOptions, DeleteOptions } from '../runtime/client/objects/object-client';
-export type { CollectionTarget, ObjectTarget } from '../runtime/client/objects/object-target';
+export type { ApplyOptions, DeleteOptions } from './client/object-client';
+export type { CollectionTarget, ObjectTarget } from './client/object-target';
 export type { ListTarget } from './client/object-calls';
 export type { ApiAccess, TlsCredentials } from './client/api-access';
 export type { FetchInit } from './client/fetch';

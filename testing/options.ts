@@ -18,9 +18,9 @@ import {
   type GivenOptions,
   type OfferedBy,
 } from '../base/arguments/settings';
-import { isManifestText } from '../runtime/memory/manifests/manifest';
-import type { ImageOptions } from '../runtime/options';
-import { API_SETTINGS, IMAGE_SETTINGS, runsImages } from '../runtime/settings';
+import { isManifestText } from './manifests/manifest';
+import type { ImageOptions } from '../setup/settings/options';
+import { API_SETTINGS, IMAGE_SETTINGS, runsImages } from '../setup/settings/settings';
 
 /** Where the test's webhook server will listen. */
 export interface WebhookOptions {

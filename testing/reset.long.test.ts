@@ -7,7 +7,7 @@ import { inParallel } from '../base/async/in-parallel';
 import { RealClock, systemRandom } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
 import { waitFor } from '../cluster-test/fault-injection/harness/processes';
-import { startMemoryServer } from '../runtime/memory/start-memory-server';
+import { startMemoryServer } from './memory/start-memory-server';
 import { ApiClients } from './client/api-access';
 import {
   CONFIG_MAPS,

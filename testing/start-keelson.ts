@@ -1,5 +1,5 @@
 /** Starts an in-memory server in the worker thread, and builds the test's handle to it. */
-import { ControlClient } from '../runtime/client/control/client';
+import { ControlClient } from '../admin/api/client';
 import {
   checkArgument,
   isRecord,

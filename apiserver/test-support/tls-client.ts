@@ -8,7 +8,7 @@ import {
 } from 'node:http2';
 import type { Agent } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
-import { sendRequest } from '../../base/node/http-request';
+import { sendRequest } from '../../base/node/network/http-request';
 
 export { textOf };
 

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { type KeelsonError } from '../error';
-import { formatAddress, listenError, parseAddress } from './address';
+import { formatAddress, listenError, parseAddress } from './network/address';
 import {
   certificateEndMs,
   certificateFault,
@@ -17,13 +17,13 @@ import {
   issueCertificate,
   renewAuthority,
   type CertificateRequest,
-} from './certificates';
-import { createUpgradeServer, listenOn, startHttpListener } from './http-listener';
-import { LineWriter } from './line-writer';
+} from './certificates/certificates';
+import { createUpgradeServer, listenOn, startHttpListener } from './network/http-listener';
+import { LineWriter } from './log/line-writer';
 import { ElapsedClock } from './elapsed-clock';
 import { RealClock } from './real-clock';
-import { systemRandom } from './real-random';
-import { droppedLine, StderrLogger, type LogFormat, type LogLevel } from './stderr-logger';
+import { systemRandom } from './crypto/real-random';
+import { droppedLine, StderrLogger, type LogFormat, type LogLevel } from './log/stderr-logger';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -187,8 +187,8 @@ t.test('an unread pipe does not block; dropped lines are counted (R69)', async (
   // The child logs far more than a pipe holds, then reports on another pipe that its event loop
   // still runs. With Node's own process.stderr it would never get there.
   const code = `
-    const { LineWriter } = require('./line-writer');
-    const { droppedLine, StderrLogger } = require('./stderr-logger');
+    const { LineWriter } = require('./log/line-writer');
+    const { droppedLine, StderrLogger } = require('./log/stderr-logger');
     const writer = new LineWriter({ fd: 2, describeDropped: (n) => droppedLine('json', n) });
     const logger = new StderrLogger({ writer, level: 'info', format: 'json', wallMs: Date.now });
     for (let i = 0; i < 20000; i++) logger.info('x'.repeat(200), { i });
@@ -232,7 +232,7 @@ t.test('a file that takes only part of a write still gets whole lines', async (t
 
 t.test('the process survives a reader that goes away', async (t) => {
   const code = `
-    const { LineWriter } = require('./line-writer');
+    const { LineWriter } = require('./log/line-writer');
     const writer = new LineWriter({ fd: 2, describeDropped: String });
     process.stdin.on('data', () => {
       for (let i = 0; i < 100; i++) writer.write('line');

@@ -5,9 +5,9 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import os from 'node:os';
 import t from 'tap';
 import { systemClocks } from './elapsed-clock';
-import { freeBytesAt } from './free-bytes';
-import { cgroupLimitBytes } from './memory-limit';
-import { WsNetwork } from './ws-network';
+import { freeBytesAt } from './disk/free-bytes';
+import { cgroupLimitBytes } from './process/memory-limit';
+import { WsNetwork } from './network/ws-network';
 
 const MIB = 1024 * 1024;
 const LINUX = { skip: process.platform !== 'linux' && 'only on Linux' };

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import t from 'tap';
 import { createAuthority, issueCertificate } from '../node';
-import { checkAlternativeNames } from '../node/alternative-names';
+import { checkAlternativeNames } from '../node/certificates/alternative-names';
 import { checkServerName } from './server-name';
 
 t.test('a name that ends in a number must be an alternative name', async (t) => {

@@ -5,16 +5,12 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { RealClock, systemRandom, WsNetwork } from '../../base/node';
 import { packageVersion } from '../../base/node/package-info';
 import { Workspace } from '../../cluster-test/launch/workspace';
-import { LOCAL_DEFAULTS } from '../../runtime/cluster/options';
-import { prepareCluster } from '../../runtime/cluster/start-cluster';
-import {
-  dataPaths,
-  requireClusterFile,
-  type DataPaths,
-} from '../../runtime/data-dir/data-directory';
+import { LOCAL_DEFAULTS } from '../../setup/settings/cluster-options';
+import { prepareCluster } from '../../supervisor/start-cluster';
+import { dataPaths, requireClusterFile, type DataPaths } from '../../setup/data-dir/data-directory';
 import type { PROFILES } from '../../runtime/replica/start-replica';
-import { startChild } from '../../runtime/cluster/supervisor/child-process';
-import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
+import { startChild } from '../../supervisor/children/child-process';
+import type { SupervisedChild } from '../../supervisor/children/supervised-child';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { THIS_BUILD } from './builds';
 import { etcdPeer, type EtcdPeer } from './etcd-peer';

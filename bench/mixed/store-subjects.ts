@@ -1,7 +1,7 @@
 /** Members of etcd or of `keelson etcd`, with the reads that are measured on them. */
 import { WsNetwork } from '../../base/node';
 import type { EtcdOptions } from '../../cluster-test/launch/etcd-process';
-import { storeUsage } from '../../runtime/admin/usage/usage';
+import { storeUsage } from '../../admin/usage/usage';
 import { KV } from '../../store/etcd/proto';
 import { EtcdClient } from '../clients/etcd-client';
 import { MethodClient } from '../etcd/method-client';

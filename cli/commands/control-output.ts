@@ -1,6 +1,6 @@
 /** Flags and output that the commands for faults, Pod rules and Nodes share. */
-import type { Query } from '../../runtime/client/control/client';
-import type { TargetOptions } from '../../runtime/client/control/target';
+import type { Query } from '../../admin/api/client';
+import type { TargetOptions } from '../../admin/api/target';
 import { print, printJson } from '../output/print';
 
 /** The common flags. The others are named after the fields and parameters of the routes. */

@@ -1,7 +1,7 @@
 /** A signal ends a process without its `exit` listeners, which remove temporary files. */
 import { constants } from 'node:os';
-import { dataPaths, holdsOneMember } from '../../runtime/data-dir/data-directory';
-import type { StoreOptions } from '../../runtime/options';
+import { dataPaths, holdsOneMember } from '../../setup/data-dir/data-directory';
+import type { StoreOptions } from '../../setup/settings/options';
 
 /** Turns the signals that stop a command into an exit. */
 export function exitOnSignal(): void {

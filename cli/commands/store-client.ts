@@ -2,10 +2,10 @@
 import { hasCode } from '../../base/error';
 import { CommandError, describeFailure } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
-import type { StoreOptions } from '../../runtime/options';
-import { withStoreAccess } from '../../runtime/client/command-access';
-import type { Need } from '../../runtime/client/library-access';
-import type { StoreAccess } from '../../runtime/client/store-access';
+import type { StoreOptions } from '../../setup/settings/options';
+import { withStoreAccess } from '../../admin/access/command-access';
+import type { Need } from '../../admin/access/library-access';
+import type { StoreAccess } from '../../setup/connect/store-access';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { removeCopyOnSignal } from './exit-on-signal';
 

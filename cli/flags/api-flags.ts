@@ -1,13 +1,13 @@
 /** Flags of an API server; `keelson up` and `serve` hand them on to each of their own. */
 import type { Option } from 'commander';
-import { EXTERNAL_AUTH_SETTINGS } from '../../runtime/external-auth-settings';
+import { EXTERNAL_AUTH_SETTINGS } from '../../setup/settings/external-auth-settings';
 import {
   ACCESS_SETTINGS,
   FEATURE_SETTINGS,
   FILE_SETTINGS,
   IMAGE_SETTINGS,
   WORKLOAD_SETTINGS,
-} from '../../runtime/settings';
+} from '../../setup/settings/settings';
 import { flagsOf } from './setting-flags';
 
 /** `--image` and `--image-level`. */

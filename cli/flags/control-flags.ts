@@ -1,6 +1,6 @@
 /** Flags of the commands that call the `/keelson/v1/` routes. */
 import { Option, type Command } from 'commander';
-import { DATA_DIR_VARIABLE } from '../../runtime/cluster-settings';
+import { DATA_DIR_VARIABLE } from '../../setup/settings/cluster-settings';
 import { dataDirOption, outputOption } from './flags';
 
 /** Adds a subcommand that has `--output` and the flags of `TargetOptions`. */

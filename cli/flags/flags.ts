@@ -1,7 +1,11 @@
 /** Flags that several commands share. */
 import { Option } from 'commander';
-import { DATA_DIR_VARIABLE, STEP_VARIABLE, UP_SETTINGS } from '../../runtime/cluster-settings';
-import { STORE_CLIENT_SETTINGS } from '../../runtime/store-settings';
+import {
+  DATA_DIR_VARIABLE,
+  STEP_VARIABLE,
+  UP_SETTINGS,
+} from '../../setup/settings/cluster-settings';
+import { STORE_CLIENT_SETTINGS } from '../../setup/settings/store-settings';
 import { fileList } from './parsers';
 import { flagsOf } from './setting-flags';
 

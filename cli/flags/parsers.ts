@@ -6,7 +6,7 @@ import { isHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import { parseAddress } from '../../base/node';
 import { heldFormatRefusal } from '../../base/releases';
-import type { NamedMember } from '../../runtime/options';
+import type { NamedMember } from '../../setup/settings/options';
 import type { SortTarget } from '../../store';
 
 /** Rejects `--hold-format`, before its command does anything. */

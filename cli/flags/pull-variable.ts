@@ -1,6 +1,6 @@
 /** `KEELSON_PULL`, for the scripts whose command lines a user cannot change. */
 import { CommandError } from '../../base/failure';
-import type { ImageOptions } from '../../runtime/options';
+import type { ImageOptions } from '../../setup/settings/options';
 
 /** Adds `--pull` if the variable is true, unless the flags ask for simulated images. */
 export function withPullVariable<Flags extends ImageOptions & { readonly workloads?: unknown }>(

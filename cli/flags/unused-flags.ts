@@ -1,8 +1,8 @@
 /** Flags that others make ineffective. They get a warning, since the server runs without them. */
 import { flagOf, type GivenOptions, type Settings } from '../../base/arguments/settings';
-import { MACHINE_SETTINGS } from '../../runtime/cluster-settings';
-import { API_SETTINGS } from '../../runtime/settings';
-import { MEMBER_SETTINGS } from '../../runtime/store-settings';
+import { MACHINE_SETTINGS } from '../../setup/settings/cluster-settings';
+import { API_SETTINGS } from '../../setup/settings/settings';
+import { MEMBER_SETTINGS } from '../../setup/settings/store-settings';
 
 /** The warning for `keelson replica`, if there is one. */
 export function unusedReplicaFlags(

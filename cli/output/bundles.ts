@@ -1,7 +1,7 @@
 /** Prints what to do with the bundles of a new cluster. */
-import { dataPaths, type ClusterFile } from '../../runtime/data-dir/data-directory';
-import { bundleDirectory } from '../../runtime/cluster/machines/admin-directory';
-import { apiAddressOf } from '../../runtime/cluster/machines/plan';
+import { dataPaths, type ClusterFile } from '../../setup/data-dir/data-directory';
+import { bundleDirectory } from '../../setup/machines/admin-directory';
+import { apiAddressOf } from '../../setup/machines/plan';
 import { print, printTable } from './print';
 import { quoteForShell } from '../../base/encoding/shell';
 

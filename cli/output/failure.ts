@@ -1,6 +1,6 @@
 /** Reports a failed command on stderr. `KEELSON_DEBUG=1` adds the stack trace. */
 import { describeFailure } from '../../base/failure';
-import { explainDenial } from '../../base/node/denial';
+import { explainDenial } from '../../base/node/disk/denial';
 import { printErrorLines } from './print';
 
 /** Writes the failure of a command and sets the exit code. */

@@ -1,7 +1,7 @@
 /** Progress of a long-running command. */
 import { RealClock } from '../../base/node';
 import { withExtendedTimeout } from '../../runtime/etcd/member/systemd';
-import { describeProgress, loggedProgress, type OnProgress } from '../../store/backup/progress';
+import { describeProgress, loggedProgress, type OnProgress } from '../../backup/file/progress';
 import { escapeControls } from '../../base/encoding/escape-controls';
 import { printError } from './print';
 

@@ -1,5 +1,5 @@
 /** The line of a banner that says whether Pods run. */
-import type { WorkloadSettings } from '../../runtime/options';
+import type { WorkloadSettings } from '../../setup/settings/options';
 
 /** Names the flag if it is not set. */
 export function workloadsLine({ workloads = false }: WorkloadSettings): string {

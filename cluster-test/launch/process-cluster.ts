@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open1, type Http1Request } from '../../apiserver/test-support/tls-client';
 import { builtPath } from '../../base/node/package-info';
-import type { UpFile } from '../../runtime/cluster/up-file';
-import type { SupervisedProcess } from '../../runtime/cluster/supervisor/supervisor';
+import type { UpFile } from '../../setup/connect/up-file';
+import type { SupervisedProcess } from '../../setup/connect/up-file';
 import type { MemberFormat } from '../../store';
 import { Kubectl, run, type CommandResult, type KubectlRelease } from './kubectl';
 

@@ -12,7 +12,7 @@ import {
   startMemoryServer,
   type MemoryServer,
   type MemoryServerOptions,
-} from '../../runtime/memory/start-memory-server';
+} from '../../testing/memory/start-memory-server';
 import type { ServiceContext } from '../../runtime/service';
 import type { Kv, Revision } from '../../store';
 import { RemoteClient } from './remote-client';

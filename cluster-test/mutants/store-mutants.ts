@@ -134,14 +134,14 @@ export const STORE_MUTANTS: readonly Mutant[] = [
         new: `compactDone: pinnedRevision + 1,`,
       },
     ],
-    killers: [test('runtime/etcd/snapshot/etcd-file')],
+    killers: [test('backup/etcd/etcd-file')],
   },
   {
     name: 'undelete overwrites a concurrent write to the first key of a batch',
     rule: 'undelete loses every race',
     patches: [
       {
-        file: 'runtime/undelete/apply.ts',
+        file: 'admin/undelete/apply.ts',
         old: `compare: batch.map(`,
         new: `compare: batch.slice(1).map(`,
       },

@@ -38,27 +38,27 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     rule: 'R91',
     patches: [
       {
-        file: 'base/node/disk-worker.ts',
+        file: 'base/node/disk/disk-worker.ts',
         old: `new ArrayBuffer(DATA_BYTES)`,
         new: `new SharedArrayBuffer(DATA_BYTES)`,
       },
       {
-        file: 'base/node/disk-worker.ts',
+        file: 'base/node/disk/disk-worker.ts',
         old: `postMessage(request, [buffer])`,
         new: `postMessage(request)`,
       },
       {
-        file: 'base/node/disk-worker.ts',
+        file: 'base/node/disk/disk-worker.ts',
         old: `    port.postMessage(response, [buffer]);\n`,
         new: ``,
       },
       {
-        file: 'base/node/disk-worker.ts',
+        file: 'base/node/disk/disk-worker.ts',
         old: `let written = 0;`,
         new: `port.postMessage({ number, buffer }); let written = 0;`,
       },
     ],
-    killers: [test('base/node/real-disk'), cluster('preempt,stop-leader')],
+    killers: [test('base/node/disk/real-disk'), cluster('preempt,stop-leader')],
   },
   {
     name: 'the log is cut at the first bad record, whatever follows',

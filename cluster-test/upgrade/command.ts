@@ -1,9 +1,9 @@
 /** Runs the `keelson` command of a chosen version. */
 import { RealClock } from '../../base/node';
-import { LOCAL_DEFAULTS } from '../../runtime/cluster/options';
-import { replicaSpec } from '../../runtime/cluster/processes';
-import { dataPaths } from '../../runtime/data-dir/data-directory';
-import { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
+import { LOCAL_DEFAULTS } from '../../setup/settings/cluster-options';
+import { replicaSpec } from '../../supervisor/processes';
+import { dataPaths } from '../../setup/data-dir/data-directory';
+import { SupervisedChild } from '../../supervisor/children/supervised-child';
 import { run } from '../launch/kubectl';
 import { KEELSON } from '../launch/process-cluster';
 

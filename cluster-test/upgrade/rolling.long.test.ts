@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
-import type { SupervisedChild } from '../../runtime/cluster/supervisor/supervised-child';
+import type { SupervisedChild } from '../../supervisor/children/supervised-child';
 import { judgeRevisionOrder } from '../fault-injection/check';
 import { KvLoad } from '../end-to-end/commands/kv-load';
 import { eventually, isAlive, KEELSON, ProcessCluster } from '../launch/process-cluster';

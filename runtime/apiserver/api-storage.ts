@@ -3,13 +3,17 @@ import type { TokenLedger } from '../../apiserver/auth';
 import type { MemberSource } from '../../apiserver/control';
 import type { Kv } from '../../store';
 import { createKvClient } from '../../store/wire';
-import { dataPaths, readClusterFile } from '../data-dir/data-directory';
-import { checkEtcdAccess } from '../etcd/check-access';
-import { etcdServersOf, type EtcdServers, type StorageOptions } from '../etcd/servers';
-import type { StoreOptions } from '../options';
-import type { CertificateLoader } from '../pki/certificate-reloader';
+import { dataPaths, readClusterFile } from '../../setup/data-dir/data-directory';
+import { checkEtcdAccess } from '../../setup/connect/check-etcd-access';
+import {
+  etcdServersOf,
+  type EtcdServers,
+  type StorageOptions,
+} from '../../setup/settings/etcd-servers';
+import type { StoreOptions } from '../../setup/settings/options';
+import type { CertificateLoader } from '../../setup/pki/certificate-reloader';
 import type { ServiceContext } from '../service';
-import { openStoreAccess } from '../client/store-access';
+import { openStoreAccess } from '../../setup/connect/store-access';
 import { etcdMembers, replicaMembers } from './store-members';
 import { storeLedger } from './token-ledger';
 
@@ -80,7 +84,8 @@ function etcd(
   context: ServiceContext,
   certificates: CertificateLoader,
 ): ApiStorage {
-  const { openEtcd, EtcdCompactor } = require('../etcd/client') as typeof import('../etcd/client');
+  const { openEtcd, EtcdCompactor } =
+    require('../../setup/connect/etcd-client') as typeof import('../../setup/connect/etcd-client');
   const { clock, random, logger } = context;
   const kv = openEtcd(servers, { clock, random: random.fork('etcd'), logger }, certificates);
   const compactor = new EtcdCompactor({ kv, clock, logger });

@@ -16,9 +16,9 @@ import {
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { promisify } from 'node:util';
-import type { ApiFileOptions } from '../options';
+import type { ApiFileOptions } from '../../setup/settings/options';
 import type { ServiceContext } from '../service';
-import { DEFAULT_AUDIT_LOG_MAXSIZE } from '../settings';
+import { DEFAULT_AUDIT_LOG_MAXSIZE } from '../../setup/settings/settings';
 
 const FOLDER = { recursive: true, mode: 0o700 } as const;
 const FILE_MODE = 0o600;

@@ -12,12 +12,12 @@ import type { Warn } from '../../apiserver/machinery/config-field';
 import { escapeControls } from '../../base/encoding/escape-controls';
 import { CommandError } from '../../base/failure';
 import { droppedLine, LineWriter } from '../../base/node';
-import type { ApiFileOptions } from '../options';
+import type { ApiFileOptions } from '../../setup/settings/options';
 import type { ServiceContext } from '../service';
 import { AuditFile, openAuditPath } from './audit-file';
 import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
 import { readBuiltinResources } from './builtin-resources';
-import { loadConfigFile } from './config-file';
+import { loadConfigFile } from '../../setup/settings/config-file';
 
 const QUEUE = {
   // Enough for some hundred requests with large objects.

@@ -1,5 +1,5 @@
 /** What a supervisor needs to know about the audit flags, without loading the API server. */
-import type { ApiFileOptions } from '../options';
+import type { ApiFileOptions } from '../../setup/settings/options';
 
 /** The value of `--audit-log-path` that selects standard output. */
 export const AUDIT_TO_STDOUT = '-';

@@ -13,11 +13,15 @@ import type { Warn } from '../../apiserver/machinery/config-field';
 import { parseServiceAddresses } from '../../apiserver/webhook';
 import { flagName, unmetRequirement } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
-import { usesExternalAuth } from '../external-auth-settings';
-import type { AccessOptions, ApiFeatureOptions, ApiFileOptions } from '../options';
-import { API_SETTINGS } from '../settings';
+import { usesExternalAuth } from '../../setup/settings/external-auth-settings';
+import type {
+  AccessOptions,
+  ApiFeatureOptions,
+  ApiFileOptions,
+} from '../../setup/settings/options';
+import { API_SETTINGS } from '../../setup/settings/settings';
 import { loadAuditPolicy } from './audit-log';
-import { loadConfigFile } from './config-file';
+import { loadConfigFile } from '../../setup/settings/config-file';
 import { parseEncryptionFile } from './encryption-file';
 import { controllersOf, workloadsOf } from './selected-controllers';
 

@@ -8,7 +8,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { ciphers } from '../../base/node';
 import { readBuiltinResources } from './builtin-resources';
-import { followConfigFile } from './config-file';
+import { followConfigFile } from '../../setup/settings/config-file';
 
 /** Throws a `ConfigError`, also for a misspelled resource. */
 export function parseEncryptionFile(text: string): ReturnType<typeof parseEncryptionConfig> {

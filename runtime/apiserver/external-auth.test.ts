@@ -11,7 +11,7 @@ import { HttpsError, type HttpsRequest } from '../../base/ports/https-client';
 import { nullLogger } from '../../base/ports/logger';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { pollUntil } from '../../base/test-support/wait';
-import type { AccessOptions } from '../options';
+import type { AccessOptions } from '../../setup/settings/options';
 import { checkExternalAuth, openExternalAuth } from './external-auth';
 import { oidcIssuerOf } from './oidc-flags';
 

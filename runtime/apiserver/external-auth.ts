@@ -17,10 +17,10 @@ import { CommandError } from '../../base/failure';
 import { NodeHttpsClient, RealClock } from '../../base/node';
 import type { HttpsClient } from '../../base/ports/https-client';
 import { nullLogger } from '../../base/ports/logger';
-import type { AccessOptions } from '../options';
+import type { AccessOptions } from '../../setup/settings/options';
 import type { ServiceContext } from '../service';
-import { SERVICE_ACCOUNT_SETTINGS } from '../settings';
-import { followConfigFile, loadConfigFile } from './config-file';
+import { SERVICE_ACCOUNT_SETTINGS } from '../../setup/settings/settings';
+import { followConfigFile, loadConfigFile } from '../../setup/settings/config-file';
 import { oidcIssuerOf } from './oidc-flags';
 import { followWebhookTarget, loadWebhookTarget } from './webhook-kubeconfig';
 

@@ -4,18 +4,14 @@ import type { FrontProxy } from '../../apiserver/aggregation';
 import type { RequestHeaderConfig } from '../../apiserver/auth';
 import type { OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
-import type { PkiPaths } from '../pki/pki';
-import { FRONT_PROXY_PROFILE } from '../pki/profiles';
-import type { CertificateLoader } from '../pki/certificate-reloader';
-import type { FRONT_PROXY_SETTINGS } from '../settings';
+import type { FrontProxyPki } from '../../setup/pki/memory-credentials';
+import type { PkiPaths } from '../../setup/pki/pki';
+import { FRONT_PROXY_PROFILE } from '../../setup/pki/profiles';
+import type { CertificateLoader } from '../../setup/pki/certificate-reloader';
+import type { FRONT_PROXY_SETTINGS } from '../../setup/settings/settings';
 
 /** Named after kube-apiserver's flags. */
 export type FrontProxyOptions = OptionsOf<typeof FRONT_PROXY_SETTINGS>;
-
-/** A generated CA, and its client certificate of `FRONT_PROXY_PROFILE`. */
-export interface FrontProxyPki extends Pick<FrontProxy, 'clientCertificate'> {
-  readonly ca: string;
-}
 
 const OWN_NAME = { requestheaderAllowedNames: [FRONT_PROXY_PROFILE.commonName] };
 

@@ -8,9 +8,9 @@ import {
   requireClusterFile,
   updateClusterFile,
   type DataPaths,
-} from '../data-dir/data-directory';
-import type { StorageOptions } from '../etcd/servers';
-import type { StoreOptions } from '../options';
+} from '../../setup/data-dir/data-directory';
+import type { StorageOptions } from '../../setup/settings/etcd-servers';
+import type { StoreOptions } from '../../setup/settings/options';
 import type { LastVersion } from './versioned-api';
 
 /** Undefined if no data directory describes this store. A failure only loses the copy. */

@@ -3,8 +3,8 @@ import { jwtIssuerOf, SIGNING_ALGORITHMS, type JwtIssuer } from '../../apiserver
 import { ConfigError, ConfigField } from '../../apiserver/machinery/config-field';
 import type { JsonObject } from '../../apiserver/machinery/object';
 import { CommandError } from '../../base/failure';
-import type { ExternalAuthOptions } from '../options';
-import { loadConfigFile } from './config-file';
+import type { ExternalAuthOptions } from '../../setup/settings/options';
+import { loadConfigFile } from '../../setup/settings/config-file';
 
 /** The flag behind each field that can be invalid. */
 const FLAGS: readonly (readonly [field: RegExp, flag: string])[] = [

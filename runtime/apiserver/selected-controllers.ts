@@ -4,7 +4,7 @@ import type { Workloads } from '../../apiserver/workloads';
 import { termsOf } from '../../base/arguments/settings';
 import { certificateIssuer } from '../../base/node';
 import { SIMULATED_CONTROLLER_NAMES, simulatedWorkloads, type PodRuntime } from '../../workloads';
-import type { ApiFeatureOptions, WorkloadSettings } from '../options';
+import type { ApiFeatureOptions, WorkloadSettings } from '../../setup/settings/options';
 
 /** All by default. Throws a `RangeError` for an unknown name. */
 export function controllersOf({

@@ -41,15 +41,21 @@ import {
 import type { ProcessControl } from '../../apiserver/workloads';
 import type { Kv } from '../../store';
 import type { PodRuntime } from '../../workloads';
-import type { AccessOptions, ApiFeatureOptions, ApiFileOptions, ServerOptions } from '../options';
-import { loadOnce, type CertificateLoader } from '../pki/certificate-reloader';
+import type {
+  AccessOptions,
+  ApiFeatureOptions,
+  ApiFileOptions,
+  ServerOptions,
+} from '../../setup/settings/options';
+import { loadOnce, type CertificateLoader } from '../../setup/pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
-import { API_SETTINGS } from '../settings';
+import { API_SETTINGS } from '../../setup/settings/settings';
 import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
 import { checkApiFeatures, externalAuthModule, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
-import { openFrontProxy, type FrontProxyOptions, type FrontProxyPki } from './front-proxy';
+import { openFrontProxy, type FrontProxyOptions } from './front-proxy';
+import type { FrontProxyPki } from '../../setup/pki/memory-credentials';
 import { controllersOf, workloadsOf } from './selected-controllers';
 import { shownFlags } from './shown-flags';
 import { VersionedApi, type LastVersion } from './versioned-api';

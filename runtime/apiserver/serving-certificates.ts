@@ -2,11 +2,11 @@
 import type { OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { parseAddress, type TlsIdentity } from '../../base/node';
-import { dataPaths } from '../data-dir/data-directory';
-import type { StoreOptions } from '../options';
-import type { CertificateLoader } from '../pki/certificate-reloader';
-import { pkiPaths } from '../pki/pki';
-import type { TLS_SETTINGS } from '../settings';
+import { dataPaths } from '../../setup/data-dir/data-directory';
+import type { StoreOptions } from '../../setup/settings/options';
+import type { CertificateLoader } from '../../setup/pki/certificate-reloader';
+import { pkiPaths } from '../../setup/pki/pki';
+import type { TLS_SETTINGS } from '../../setup/settings/settings';
 import type { ServeApiOptions, ServedApi, ServingCertificates } from './serve-api';
 
 /** The flags that name the files of the certificates. */

@@ -1,7 +1,12 @@
 /** The settings that `/flagz` shows. They are listed by name, because other options hold keys. */
 import { isRecord } from '../../base/arguments/check-fields';
 import { flagName, formatToggles } from '../../base/arguments/settings';
-import { API_SETTINGS, FRONT_PROXY_SETTINGS, SERVER_SETTINGS, STORAGE_SETTINGS } from '../settings';
+import {
+  API_SETTINGS,
+  FRONT_PROXY_SETTINGS,
+  SERVER_SETTINGS,
+  STORAGE_SETTINGS,
+} from '../../setup/settings/settings';
 
 const TABLES = [API_SETTINGS, SERVER_SETTINGS, STORAGE_SETTINGS, FRONT_PROXY_SETTINGS];
 const SHOWN = [...TABLES.flatMap((table) => Object.keys(table)), 'endpoints'];

@@ -1,11 +1,11 @@
 /** Starts one stateless Kubernetes API server over the replicas or an etcd. */
 import type { ControlParts, ControlRoute } from '../../apiserver/control';
-import { addProcessMetrics } from '../../base/node/process-metrics';
-import { dataPaths } from '../data-dir/data-directory';
-import type { StorageOptions } from '../etcd/servers';
-import { CertificateReloader } from '../pki/certificate-reloader';
-import { LOADED_FILES_ROUTE } from '../pki/loaded-files';
-import { pkiPaths } from '../pki/pki';
+import { addProcessMetrics } from '../../base/node/process/process-metrics';
+import { dataPaths } from '../../setup/data-dir/data-directory';
+import type { StorageOptions } from '../../setup/settings/etcd-servers';
+import { CertificateReloader } from '../../setup/pki/certificate-reloader';
+import { LOADED_FILES_ROUTE } from '../../setup/pki/loaded-files';
+import { pkiPaths } from '../../setup/pki/pki';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { openApiStorage } from './api-storage';
 import { checkApiFeatures, checkApiFiles } from './check-options';

@@ -3,8 +3,8 @@ import type { Member, MemberSource } from '../../apiserver/control';
 import type { Clock } from '../../base/ports/clock';
 import type { Network } from '../../base/ports/network';
 import { askEndpoint, askMembers, type EndpointStatus } from '../../store/wire';
-import { mostRecent } from '../admin/current-members';
-import type { EtcdServers } from '../etcd/servers';
+import { mostRecent } from '../../setup/connect/current-members';
+import type { EtcdServers } from '../../setup/settings/etcd-servers';
 
 type Named = Pick<Member, 'name' | 'address'>;
 
@@ -49,7 +49,8 @@ export function replicaMembers(
 /** The configured endpoints of an etcd, named by their URL. */
 export function etcdMembers(servers: EtcdServers): MemberSource {
   const poll = async (timeoutMs: number): Promise<readonly Member[]> => {
-    const { etcdStatus } = require('../etcd/status') as typeof import('../etcd/status');
+    const { etcdStatus } =
+      require('../../setup/connect/etcd-status') as typeof import('../../setup/connect/etcd-status');
     return (await etcdStatus(servers, timeoutMs)).map((each) => memberOf(each.address, each));
   };
   return { storage: 'etcd', poll };

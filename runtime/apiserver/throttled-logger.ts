@@ -2,7 +2,7 @@
  * Bounds repeated warnings and errors. Without quorum, every watch cache and every request of an
  * API server fails alike, which would bury the replica's few lines about the cause.
  */
-import type { LogLevel } from '../../base/node/stderr-logger';
+import type { LogLevel } from '../../base/node/log/stderr-logger';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { LogFields, Logger } from '../../base/ports/logger';
 

@@ -5,7 +5,7 @@ import { hasCertificate, keyPairProblem } from '../../apiserver/auth';
 import type { Warn } from '../../apiserver/machinery/config-field';
 import { urlTarget, type Target } from '../../apiserver/webhook';
 import { decodeTextFile } from '../../base/encoding/text-file';
-import { readSideFile } from '../../base/node/side-files';
+import { readSideFile } from '../../base/node/disk/side-files';
 import {
   filesOf,
   impersonationHeaders,
@@ -13,9 +13,14 @@ import {
   ownCredentials,
   pemOf,
   type ContextEntries,
-} from '../client/control/kubeconfig/connection';
-import { parseSection, Section } from '../client/control/kubeconfig/section';
-import { loadConfigFile, repeatRead, warningsOf, type FollowContext } from './config-file';
+} from '../../setup/kubeconfig/connection';
+import { parseSection, Section } from '../../setup/kubeconfig/section';
+import {
+  loadConfigFile,
+  repeatRead,
+  warningsOf,
+  type FollowContext,
+} from '../../setup/settings/config-file';
 import { warnOfIgnoredFields } from './kubeconfig-fields';
 
 const WHAT = 'webhook kubeconfig';

@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { runToEnd, spawn } from '../../base/node/child-process';
+import { runToEnd, spawn } from '../../base/node/process/child-process';
 import { builtPath, packageRoot } from '../../base/node/package-info';
 import { reserveAddress } from '../../base/test-support/free-ports';
 import { pollUntil } from '../../base/test-support/wait';

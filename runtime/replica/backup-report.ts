@@ -1,7 +1,7 @@
 /** Shows the state of the supervisor's backups: in a replica's metrics, and on its port. */
 import { MetricsRegistry } from '../../base/metrics';
 import type { WebHandler } from '../../base/node';
-import { BACKUP_STATUS_PATH, type BackupStatus } from '../cluster/backups/status';
+import { BACKUP_STATUS_PATH, type BackupStatus } from '../../backup/schedule/status';
 
 type Row = readonly [name: string, help: string, read: (status: BackupStatus) => number];
 

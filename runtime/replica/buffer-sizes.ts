@@ -1,6 +1,6 @@
 /** The settings of a replica that follow the memory limit of its process. */
 import { totalmem } from 'node:os';
-import { memoryLimitBytes } from '../../base/node/memory-limit';
+import { memoryLimitBytes } from '../../base/node/process/memory-limit';
 import { DEFAULT_LOG_RETENTION, type LogRetention } from '../../raft';
 import { memoryBudget, type MemoryBudget } from '../../store/memory-budget';
 

@@ -1,6 +1,6 @@
 /** What a client's certificate stands for while authentication is enabled. */
 import { BY_COMMON_NAME, type CertificateRule } from '../../store/wire';
-import { clientNameOf, STORE_CLIENT } from '../pki/pki';
+import { clientNameOf, STORE_CLIENT } from '../../setup/pki/pki';
 import type { PortTls } from './ports';
 
 /** The CA of a shared port is the cluster's own, so the reserved common name suffices. */

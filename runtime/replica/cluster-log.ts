@@ -6,7 +6,7 @@
 import type { LogFields, Logger } from '../../base/ports/logger';
 import type { MemberList } from '../../store';
 import type { Replica } from '../../store/replica';
-import type { NamedMember } from '../options';
+import type { NamedMember } from '../../setup/settings/options';
 
 const GRACE_MS = 2_000;
 const REMINDER_MS = 5 * 60_000;

@@ -10,7 +10,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Random } from '../../base/ports/random';
 import type { EtcdServer, MeterCall, ServedMember } from '../../store/etcd';
 import type { Replica, ReplicaConfig } from '../../store/replica';
-import type { DownloadParts } from '../etcd/snapshot/downloads';
+import type { DownloadParts } from '../../backup/etcd/downloads';
 import { WITHDRAWN } from '../../store/replica/withdrawal/withdrawals';
 import { admitsSocket } from './guarded-sockets';
 import { HeldConnections } from './held-connections';
@@ -138,7 +138,7 @@ export class EtcdFace implements WebHandler {
     const { replica, config, clock, scheme, pages, random } = options;
     const { clusterId, memberId } = config;
     const { Downloads } =
-      require('../etcd/snapshot/downloads') as typeof import('../etcd/snapshot/downloads');
+      require('../../backup/etcd/downloads') as typeof import('../../backup/etcd/downloads');
     const downloads = new Downloads(options);
     return {
       store: replica.kv,

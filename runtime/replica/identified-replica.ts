@@ -1,12 +1,12 @@
 /** Starts a replica of `keelson replica`, `up` or `serve`, after its first start if it is empty. */
 import { CommandError } from '../../base/failure';
-import { ConnectionLimit } from '../../base/node/connection-limit';
-import type { HeldDirectory } from '../../base/node/held-directory';
+import { ConnectionLimit } from '../../base/node/network/connection-limit';
+import type { HeldDirectory } from '../../base/node/disk/held-directory';
 import { RAFT_PROFILES } from '../../raft';
 import { redialMsOf } from '../../raft/service';
 import type { MemberAddress } from '../../store/membership';
 import type { FirstIdentity } from '../../store/replica';
-import { withMembers } from '../cluster/machines/plan';
+import { withMembers } from '../../setup/machines/plan';
 import {
   dataPaths,
   holdDirectory,
@@ -14,11 +14,11 @@ import {
   updateClusterFile,
   type ClusterFile,
   type ClusterMember,
-} from '../data-dir/data-directory';
-import { hasHadLog, REPLICA_STEPS } from '../data-dir/lost-data';
-import { lacksData, writeMemberFile } from '../data-dir/member-file';
-import { enterService } from '../etcd/member/promotion';
-import { loadOnce } from '../pki/certificate-reloader';
+} from '../../setup/data-dir/data-directory';
+import { hasHadLog, REPLICA_STEPS } from '../../setup/data-dir/lost-data';
+import { lacksData, writeMemberFile } from '../../setup/data-dir/member-file';
+import { enterService } from './promotion';
+import { loadOnce } from '../../setup/pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { membershipOf } from './member-identity';
 import { sharedPort } from './member-network';

@@ -4,16 +4,19 @@ import type { OptionsOf } from '../../base/arguments/settings';
 import { CommandError } from '../../base/failure';
 import { RAFT_PROFILES } from '../../raft';
 import type { ReplicaConfig } from '../../store/replica';
-import { redirectsOf, rejectCopy } from '../data-dir/copies';
+import { redirectsOf, rejectCopy } from '../../setup/data-dir/copies';
 import {
   dataPaths,
   memberIdOf,
   requireClusterFile,
   type DataPaths,
-} from '../data-dir/data-directory';
-import type { NamedMember } from '../options';
-import { pkiPaths, type CertificatePaths } from '../pki/pki';
-import type { MEMBER_SETTINGS, REPLICA_NETWORK_SETTINGS } from '../store-settings';
+} from '../../setup/data-dir/data-directory';
+import type { NamedMember } from '../../setup/settings/options';
+import { pkiPaths, type CertificatePaths } from '../../setup/pki/pki';
+import type {
+  MEMBER_SETTINGS,
+  REPLICA_NETWORK_SETTINGS,
+} from '../../setup/settings/store-settings';
 import type { ReplicaPorts } from './ports';
 
 /** The options that say which member to run, and how it is reached. */

@@ -8,7 +8,7 @@ import { realCredentials } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { Auth, Cluster, KV, Lease } from '../../store/etcd/proto';
 import type { EtcdCaller } from '../../store/test-support/etcd-member';
-import type { NamedMember } from '../options';
+import type { NamedMember } from '../../setup/settings/options';
 import { connectStore, openStore } from '../store-entry';
 import { etcdCaller, planMembers, startMember } from './test-support/real-members';
 

@@ -8,12 +8,12 @@ import {
   type Traffic,
   type WebHandler,
 } from '../../base/node';
-import type { SameUserOptions } from '../../base/node/same-user/same-user-guard';
+import type { SameUserOptions } from '../../base/node/network/same-user/same-user-guard';
 import type { Network } from '../../base/ports/network';
 import type { ReplicaConfig } from '../../store/replica';
 import { ANY_ORIGIN, sharedTlsOrigin, type CertificateRule, type OriginOf } from '../../store/wire';
-import type { CertificateLoader } from '../pki/certificate-reloader';
-import { peerNameOf, type CertificatePaths } from '../pki/pki';
+import type { CertificateLoader } from '../../setup/pki/certificate-reloader';
+import { peerNameOf, type CertificatePaths } from '../../setup/pki/pki';
 import type { Origins } from '../../base/http/browser-guard';
 import { SHARED_PORT_RULE } from './certificate-rule';
 

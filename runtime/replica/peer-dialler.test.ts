@@ -1,6 +1,6 @@
 import t from 'tap';
 import { PeerDialler, type PeerDiallerParts } from './peer-dialler';
-import { parseUrl } from './port-url';
+import { parseUrl } from '../../setup/settings/port-url';
 
 const diallerOf = (ownAddress: string, urls: string[], firstUrls = {}) =>
   new PeerDialler({

@@ -2,7 +2,7 @@
 import { isLoopback } from '../../base/node';
 import { hostsOf, urlsIn } from '../../base/peer-address';
 import type { Link, LinkHandler, Network, Protocol } from '../../base/ports/network';
-import type { PortUrl } from './port-url';
+import type { PortUrl } from '../../setup/settings/port-url';
 
 /** By `host:port`, the URLs that it stands for. */
 export type FirstUrls = Readonly<Record<string, readonly string[]>>;

@@ -6,11 +6,11 @@ import { DEFAULT_CIPHERS, type PeerCertificate } from 'node:tls';
 import { CommandError } from '../../base/failure';
 import type { ServerTls, TlsIdentity, TlsRules } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
-import type { CertificateLoader } from '../pki/certificate-reloader';
-import { openSslProblems } from '../pki/openssl-problems';
-import { checkShownChain, RevocationFile } from '../pki/revocation-file';
-import { systemAuthorities } from '../../base/node/system-authorities';
-import { USAGE_OIDS, type TlsSource } from '../pki/tls-files';
+import type { CertificateLoader } from '../../setup/pki/certificate-reloader';
+import { openSslProblems } from '../../setup/pki/openssl-problems';
+import { checkShownChain, RevocationFile } from '../../setup/pki/revocation-file';
+import { systemAuthorities } from '../../base/node/certificates/system-authorities';
+import { USAGE_OIDS, type TlsSource } from '../../setup/pki/tls-files';
 import type { PortTls } from './ports';
 
 /** As in Go, a host name is never matched against the common name. */

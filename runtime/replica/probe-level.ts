@@ -4,9 +4,9 @@
  */
 import { once } from 'node:events';
 import { isBuiltin } from 'node:module';
-import { spawn } from '../../base/node/child-process';
-import { splitAnchored } from '../../base/node/held-directory';
-import { helperEnvironment } from '../../base/node/inheritance';
+import { spawn } from '../../base/node/process/child-process';
+import { splitAnchored } from '../../base/node/disk/held-directory';
+import { helperEnvironment } from '../../base/node/process/inheritance';
 
 const CRASH_SIGNALS = /^SIG(ABRT|SEGV|BUS|ILL|FPE|TRAP)$/;
 /** A volume that hangs may block the child before it runs the script. */

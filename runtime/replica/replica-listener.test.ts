@@ -3,7 +3,7 @@ import { closeSync, openSync } from 'node:fs';
 import t, { type Test } from 'tap';
 import { MetricsRegistry } from '../../base/metrics';
 import { openFilesLimit, RealClock, startHttpListener, WsNetwork } from '../../base/node';
-import { addProcessMetrics } from '../../base/node/process-metrics';
+import { addProcessMetrics } from '../../base/node/process/process-metrics';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import type { MemberId } from '../../raft';

@@ -6,7 +6,7 @@
 import type { Clock } from '../../base/ports/clock';
 import { MetricsRegistry, type CounterSeries, type HistogramSeries } from '../../base/metrics';
 import type { ConnectionLimit, Traffic } from '../../base/node';
-import { addProcessMetrics } from '../../base/node/process-metrics';
+import { addProcessMetrics } from '../../base/node/process/process-metrics';
 import type { AlarmKind } from '../../store';
 import { ETCD_VERSION } from '../../store/etcd/served-member';
 import type { Replica, ReplicaFigures } from '../../store/replica';

@@ -7,9 +7,9 @@ import { nullLogger } from '../../base/ports/logger';
 import { reserveAddress } from '../../base/test-support/free-ports';
 import { pollUntil } from '../../base/test-support/wait';
 import { isMeantToVote } from '../../store/member-id';
-import { restoreCluster } from '../admin/restore';
-import { backupName } from '../cluster/backups/backup-files';
-import { bundleDirectory } from '../cluster/machines/admin-directory';
+import { restoreCluster } from '../../backup/restore/restore';
+import { backupName } from '../../backup/read/backup-files';
+import { bundleDirectory } from '../../setup/machines/admin-directory';
 import { openStore } from '../store-entry';
 import { startIdentifiedReplica } from './identified-replica';
 

@@ -5,13 +5,17 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { moveSync } from '../../base/files/durable';
-import { RealDisk } from '../../base/node/real-disk';
+import { RealDisk } from '../../base/node/disk/real-disk';
 import type { Network } from '../../base/ports/network';
 import { askMembers, withLogin } from '../../store/wire';
-import { backupFiles } from '../cluster/backups/backup-files';
-import { unusedPath, type ClusterFile, type ClusterMember } from '../data-dir/data-directory';
-import { lockMemberDirectory } from '../data-dir/member-file';
-import { withOwnDirectory } from '../data-dir/own-directories';
+import { backupFiles } from '../../backup/read/backup-files';
+import {
+  unusedPath,
+  type ClusterFile,
+  type ClusterMember,
+} from '../../setup/data-dir/data-directory';
+import { lockMemberDirectory } from '../../setup/data-dir/member-file';
+import { withOwnDirectory } from '../../setup/data-dir/own-directories';
 import type { ServiceContext } from '../service';
 
 const ASK_TIMEOUT_MS = 2_000;

@@ -10,18 +10,18 @@ import {
   type WebHandler,
   type WsNetworkOptions,
 } from '../../base/node';
-import type { SameUserOptions } from '../../base/node/same-user/same-user-guard';
+import type { SameUserOptions } from '../../base/node/network/same-user/same-user-guard';
 import type { Acceptor, Link, Listener, Network } from '../../base/ports/network';
 import { certificatesIn } from '../../base/tls';
 import type { CertificateRule, LinkOrigin } from '../../store/wire';
-import type { CertificateLoader } from '../pki/certificate-reloader';
-import { systemAuthorities } from '../../base/node/system-authorities';
+import type { CertificateLoader } from '../../setup/pki/certificate-reloader';
+import { systemAuthorities } from '../../base/node/certificates/system-authorities';
 import type { ServiceContext } from '../service';
 import { clientPortRule } from './certificate-rule';
 import type { MemberNetwork, StartListener } from './member-network';
 import { PeerDialler } from './peer-dialler';
 import { checkPeerSource, ReloadedTls } from './port-tls';
-import { formatUrl, parseClientUrl, parseUrl, type PortUrl } from './port-url';
+import { formatUrl, parseClientUrl, parseUrl, type PortUrl } from '../../setup/settings/port-url';
 import { hasCertifiedClients, type PortTls, type ReplicaPorts } from './ports';
 import { rejectionLog } from './rejection-log';
 

@@ -1,8 +1,8 @@
 /** Runs a member's first start in its directory, for every form of the store. */
 import { CommandError } from '../../base/failure';
-import type { HeldDirectory } from '../../base/node/held-directory';
-import { RealDisk } from '../../base/node/real-disk';
-import { systemRandom } from '../../base/node/real-random';
+import type { HeldDirectory } from '../../base/node/disk/held-directory';
+import { RealDisk } from '../../base/node/disk/real-disk';
+import { systemRandom } from '../../base/node/crypto/real-random';
 import {
   firstStart,
   type FirstIdentity,
@@ -14,7 +14,7 @@ import {
   lacksData,
   lockMemberDirectory,
   readMemberFile,
-} from '../data-dir/member-file';
+} from '../../setup/data-dir/member-file';
 
 export interface EmptyStartOptions extends FirstStartOptions {
   readonly otherFiles: Parameters<typeof checkMemberDirectory>[1];
@@ -68,6 +68,6 @@ function backupFinder(options: EmptyStartOptions): FirstStartPorts['findBackup']
   const { backupDir, intent } = options;
   if (backupDir === undefined || (intent !== 'heal' && intent !== 'found')) return undefined;
   const { earlierBackupFinder } =
-    require('../cluster/backups/earlier-backups') as typeof import('../cluster/backups/earlier-backups');
+    require('../../backup/read/earlier-backups') as typeof import('../../backup/read/earlier-backups');
   return earlierBackupFinder(backupDir, options);
 }

@@ -8,8 +8,8 @@ import {
   RealDisk,
   systemRandom,
 } from '../../base/node';
-import { requireSync } from '../../base/node/denial';
-import type { SameUserOptions } from '../../base/node/same-user/same-user-guard';
+import { requireSync } from '../../base/node/disk/denial';
+import type { SameUserOptions } from '../../base/node/network/same-user/same-user-guard';
 import { delay, type Cancel, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
@@ -17,16 +17,16 @@ import { LevelEngineSet } from '../../store/engine/level/level-engine-set';
 import { isMeantToVote } from '../../store/member-id';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { tuningWith } from '../../store/tuning';
-import { dataPaths, holdDirectory } from '../data-dir/data-directory';
-import { ETCD_STEPS, hasHadLog, noteLogCreated } from '../data-dir/lost-data';
-import { rejectLostData, REPLICA_STEPS } from '../data-dir/lost-data';
-import { checkMemberFile, lacksData } from '../data-dir/member-file';
-import { ownDirectory } from '../data-dir/own-directories';
-import { followMembership } from '../cluster/machines/membership';
-import { prepareUndo } from '../data-dir/undo-first-start';
-import type { DataOptions, SlowOptions } from '../options';
-import { CertificateReloader } from '../pki/certificate-reloader';
-import { withLoadedFiles } from '../pki/loaded-files';
+import { dataPaths, holdDirectory } from '../../setup/data-dir/data-directory';
+import { ETCD_STEPS, hasHadLog, noteLogCreated } from '../../setup/data-dir/lost-data';
+import { rejectLostData, REPLICA_STEPS } from '../../setup/data-dir/lost-data';
+import { checkMemberFile, lacksData } from '../../setup/data-dir/member-file';
+import { ownDirectory } from '../../setup/data-dir/own-directories';
+import { followMembership } from '../../setup/machines/membership';
+import { prepareUndo } from '../../setup/data-dir/undo-first-start';
+import type { DataOptions, SlowOptions } from '../../setup/settings/options';
+import { CertificateReloader } from '../../setup/pki/certificate-reloader';
+import { withLoadedFiles } from '../../setup/pki/loaded-files';
 import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
 import { BackupReport } from './backup-report';
 import { bufferSizes } from './buffer-sizes';

@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import type { Clock } from '../../base/ports/clock';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { createAuthority, issueCertificate, realCredentials, RealClock } from '../../base/node';
-import { jwtKey } from '../../base/node/jwt-key';
+import { jwtKey } from '../../base/node/crypto/jwt-key';
 import { SeededRandom } from '../../base/ports/random';
 import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';

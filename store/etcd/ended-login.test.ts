@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
 import { RealClock } from '../../base/node';
-import { jwtKey } from '../../base/node/jwt-key';
+import { jwtKey } from '../../base/node/crypto/jwt-key';
 import type { Clock } from '../../base/ports/clock';
 import { withEtcd } from '../test-support/etcd-member';
 import { Auth, KV, Watch, type Of } from './proto';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import t, { type Test } from 'tap';
 import { realCredentials, RealClock, WsNetwork } from '../../base/node';
-import { jwtKey } from '../../base/node/jwt-key';
+import { jwtKey } from '../../base/node/crypto/jwt-key';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import type { AuthChange, AuthTable } from '../auth';

@@ -1,8 +1,8 @@
 /** A test's access to any Kubernetes API by client certificate: a kubeconfig and a `fetch`. */
 import { rm } from 'node:fs/promises';
 import { Agent } from 'node:https';
-import { renderKubeconfig } from '../../runtime/data-dir/kubeconfig-text';
-import { ObjectClient } from '../../runtime/client/objects/object-client';
+import { renderKubeconfig } from '../../setup/data-dir/kubeconfig-text';
+import { ObjectClient } from './object-client';
 import { fetchThrough, type FetchInit } from './fetch';
 import { objectCalls, type ObjectCalls } from './object-calls';
 import { TempFolder } from './temp-folder';

@@ -4,7 +4,7 @@ import type { Agent } from 'node:https';
 import { Readable } from 'node:stream';
 import { types } from 'node:util';
 import { checkFields, SIGNAL, STRING, type Rule } from '../../base/arguments/check-fields';
-import { sendRequest } from '../../base/node/http-request';
+import { sendRequest } from '../../base/node/network/http-request';
 
 /** As for the global `fetch`, but `body` may also be a value to send as JSON. */
 export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'signal'> {

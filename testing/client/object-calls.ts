@@ -10,13 +10,9 @@ import {
   STRING,
   type Rule,
 } from '../../base/arguments/check-fields';
-import type { Manifest } from '../../runtime/memory/manifests/manifest';
-import type * as reading from '../../runtime/memory/manifests/read-manifests';
-import type {
-  ApplyOptions,
-  DeleteOptions,
-  ObjectClient,
-} from '../../runtime/client/objects/object-client';
+import type { Manifest } from '../manifests/manifest';
+import type * as reading from '../manifests/read-manifests';
+import type { ApplyOptions, DeleteOptions, ObjectClient } from './object-client';
 import {
   isNamedObject,
   targetOf,
@@ -24,7 +20,7 @@ import {
   type CollectionTarget,
   type NamedObject,
   type ObjectTarget,
-} from '../../runtime/client/objects/object-target';
+} from './object-target';
 
 /** Selects the objects of `list`. */
 export interface ListTarget extends CollectionTarget {
@@ -91,8 +87,7 @@ function objectTarget(caller: string, target: ObjectTarget | NamedObject): Objec
 
 function manifestsOf(given: unknown): readonly Manifest[] {
   // Loaded here because of its YAML parser, which would slow every import of the kit.
-  const { readManifests } =
-    require('../../runtime/memory/manifests/read-manifests') as typeof reading;
+  const { readManifests } = require('../manifests/read-manifests') as typeof reading;
   return readManifests([given].flat().map(sourceOf));
 }
 

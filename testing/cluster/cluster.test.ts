@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
-import type { ClusterFile } from '../../runtime/data-dir/data-directory';
+import type { ClusterFile } from '../../setup/data-dir/data-directory';
 import { connectStore } from '../../runtime/store-entry';
 import { startCluster, type Cluster } from '../index';
 

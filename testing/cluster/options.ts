@@ -7,7 +7,7 @@ import {
   type OfferedBy,
 } from '../../base/arguments/settings';
 import { heldFormatRefusal } from '../../base/releases';
-import { API_SETTINGS } from '../../runtime/settings';
+import { API_SETTINGS } from '../../setup/settings/settings';
 import { API_OPTION_RULES, checkRequirements, type ApiOptions } from '../options';
 
 /** Options of `startCluster`. Those of the API are the same as for `startKeelson`. */

@@ -1,5 +1,5 @@
 /** Starts a cluster of processes from a worker thread, and builds the test's handle to it. */
-import { ControlClient } from '../../runtime/client/control/client';
+import { ControlClient } from '../../admin/api/client';
 import { checkFields, DURATION, rejectExtra } from '../../base/arguments/check-fields';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';

@@ -5,7 +5,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, openSync, rmSync } from 'node:fs';
-import { runToEnd, spawn } from '../../base/node/child-process';
+import { runToEnd, spawn } from '../../base/node/process/child-process';
 
 export interface Pipe {
   /** The command's end. Close it once the command has it. */

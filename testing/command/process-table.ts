@@ -1,6 +1,6 @@
 /** Reads the system's process table: from `/proc` on Linux, where `ps` may be missing. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { spawnSync } from '../../base/node/child-process';
+import { spawnSync } from '../../base/node/process/child-process';
 
 /** A live process. */
 export interface ProcessEntry {

@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { runToEnd } from '../../base/node/child-process';
+import { runToEnd } from '../../base/node/process/child-process';
 import { runProgram, subordinateIds } from './user-namespace';
 
 /** Also removes folders that the command made read-only, as Go does with its module cache. */

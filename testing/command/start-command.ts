@@ -6,7 +6,7 @@ import { closeSync, existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { resolve as resolvePath } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { spawn } from '../../base/node/child-process';
+import { spawn } from '../../base/node/process/child-process';
 import { CommandError } from '../../base/failure';
 import { openPipe } from './output-pipe';
 import { findProcess } from './process-table';

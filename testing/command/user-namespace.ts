@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { openSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { text } from 'node:stream/consumers';
-import { spawn, spawnSync } from '../../base/node/child-process';
+import { spawn, spawnSync } from '../../base/node/process/child-process';
 
 /** An open user namespace. */
 export interface UserNamespace {

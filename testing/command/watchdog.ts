@@ -4,8 +4,8 @@
  * pipe before an empty line arrives, the shell runs `bin/reaper.ts` with the last line as its job.
  */
 import type { Socket } from 'node:net';
-import { spawn } from '../../base/node/child-process';
-import { helperEnvironment } from '../../base/node/inheritance';
+import { spawn } from '../../base/node/process/child-process';
+import { helperEnvironment } from '../../base/node/process/inheritance';
 import { builtPath } from '../../base/node/package-info';
 import type { TreeRoot } from './process-tree';
 

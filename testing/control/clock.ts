@@ -1,7 +1,7 @@
 /** The `clock` of a test kit handle. */
 import { checkArgument, STRING } from '../../base/arguments/check-fields';
-import type { ControlCalls } from '../../runtime/client/control/client';
-import type { ClockReading } from '../../runtime/memory/clock/routes';
+import type { ControlCalls } from '../../admin/api/client';
+import type { ClockReading } from '../memory/clock/routes';
 
 /** The cluster's time. Only an in-memory server has it; see docs/kubernetes/workloads.md. */
 export interface ClusterTime {

@@ -10,8 +10,8 @@ import type {
   RequestMatch,
   WatchStatus,
 } from '../../apiserver/control';
-import type { ControlCalls, Query } from '../../runtime/client/control/client';
-import { fetchHistory } from '../../runtime/client/control/history';
+import type { ControlCalls, Query } from '../../admin/api/client';
+import { fetchHistory } from '../../admin/api/history';
 import {
   BOOLEAN,
   checkArgument,

@@ -5,7 +5,7 @@ import { request, type IncomingMessage, type RequestOptions } from 'node:http';
 import t from 'tap';
 import { startKeelson, type ApiAccess, type Change, type Keelson, type ObjectHistory } from '..';
 import { builtPath } from '../../base/node/package-info';
-import { startUiServer } from '../../runtime/client/ui/ui-server';
+import { startUiServer } from '../../ui/server/ui-server';
 import { CONFIG_MAPS, CRDS, NAMESPACES, send, widget, widgetCrd, WIDGETS } from '../test-support';
 import { pageClient, type PageClient } from './test-support';
 

@@ -1,15 +1,15 @@
 /** An inspection page in a worker thread, where it keeps responding while the test is paused. */
-import type { UiServer } from '../../runtime/client/ui/ui-server';
-import type { UiTargets } from '../../runtime/client/ui/upstream';
+import type { UiServer } from '../../ui/server/ui-server';
+import type { UiTargets } from '../../ui/server/upstream';
 
-type UiModule = typeof import('../../runtime/client/ui/ui-server');
+type UiModule = typeof import('../../ui/server/ui-server');
 
 /** Loads and starts on first use. */
 export class LazyUi {
   #server: Promise<UiServer> | undefined;
 
   async link(targets: UiTargets): Promise<string> {
-    const { startUiServer } = require('../../runtime/client/ui/ui-server') as UiModule;
+    const { startUiServer } = require('../../ui/server/ui-server') as UiModule;
     this.#server ??= startUiServer({ api: () => targets });
     return (await this.#server).link;
   }

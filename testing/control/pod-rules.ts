@@ -7,7 +7,7 @@ import {
   rejectExtra,
   type Rule,
 } from '../../base/arguments/check-fields';
-import { ControlError } from '../../runtime/client/control/client';
+import { ControlError } from '../../admin/api/client';
 import type { ClientFor } from './wait-for';
 
 /** An installed rule. */

@@ -1,5 +1,5 @@
 /** Turns a test's filter into query parameters. The server validates their names and values. */
-import type { Query } from '../../runtime/client/control/client';
+import type { Query } from '../../admin/api/client';
 import { isOptions } from '../../base/arguments/check-fields';
 
 const SCALARS = ['string', 'number', 'boolean'];

@@ -1,8 +1,8 @@
 /** `k.waitFor()`: checks a condition on every change. It sets no timer; the server does. */
 import { inspect } from 'node:util';
 import type { Finding, FollowEvent } from '../../apiserver/control';
-import type { ControlCalls } from '../../runtime/client/control/client';
-import { formatFindings } from '../../runtime/client/control/format-findings';
+import type { ControlCalls } from '../../admin/api/client';
+import { formatFindings } from '../../admin/api/format-findings';
 import { checkFields, DURATION, isOptions } from '../../base/arguments/check-fields';
 import {
   isNamedObject,
@@ -11,7 +11,7 @@ import {
   type CollectionTarget,
   type NamedObject,
   type ObjectTarget,
-} from '../../runtime/client/objects/object-target';
+} from '../client/object-target';
 import { queryOf } from './query';
 
 /** Returns the client for a call of `method`, or throws if the server was stopped. */

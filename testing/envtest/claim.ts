@@ -1,7 +1,7 @@
 /** The API server's side of the claim that `placeholder.ts` describes. */
 import type { IncomingMessage } from 'node:http';
 import { CommandError } from '../../base/failure';
-import { sendRequest } from '../../base/node/http-request';
+import { sendRequest } from '../../base/node/network/http-request';
 import { delay, type Clock } from '../../base/ports/clock';
 import { CLAIM_PATH, PERSISTENT_HINT } from './placeholder';
 

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { createAuthority, parseAddress, type HostPort } from '../../base/node';
 import type { ServingCertificates } from '../../runtime/apiserver/serve-api';
-import { createMemoryPki } from '../../runtime/memory/credentials';
-import { loadOnce } from '../../runtime/pki/certificate-reloader';
-import type { TlsSet } from '../../runtime/pki/tls-files';
+import { createMemoryPki } from '../../setup/pki/memory-credentials';
+import { loadOnce } from '../../setup/pki/certificate-reloader';
+import type { TlsSet } from '../../setup/pki/tls-files';
 
 /** Named after kube-apiserver's flags. */
 export interface ServingOptions {

@@ -9,10 +9,11 @@ import {
   type ServeApiOptions,
   type ServingCertificates,
 } from '../../runtime/apiserver/serve-api';
-import { checkedServers, type EtcdServers } from '../../runtime/etcd/servers';
-import { serviceAccountTokens, startMemoryServer } from '../../runtime/memory/start-memory-server';
-import { readPem } from '../../runtime/pki/pki';
-import { loadOnce } from '../../runtime/pki/certificate-reloader';
+import { checkedServers, type EtcdServers } from '../../setup/settings/etcd-servers';
+import { startMemoryServer } from '../memory/start-memory-server';
+import { serviceAccountTokens } from '../../runtime/library/api/service-account-tokens';
+import { readPem } from '../../setup/pki/pki';
+import { loadOnce } from '../../setup/pki/certificate-reloader';
 import {
   startService,
   type Defer,

@@ -7,7 +7,7 @@ import { CommandError } from '../../base/failure';
 import { RealClock, systemRandom } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
 import { nullLogger } from '../../base/ports/logger';
-import { VERSION_SETTINGS } from '../../runtime/settings';
+import { VERSION_SETTINGS } from '../../setup/settings/settings';
 import { CleanRuns } from './clean-runs';
 import { commonFindings } from './model/judge';
 import { makePlans, type Plan } from './model/plans';

@@ -9,7 +9,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
 import { checkApiFeatures } from '../../runtime/apiserver/check-options';
-import { lineOfField } from '../../runtime/memory/manifests/documents';
+import { lineOfField } from '../manifests/documents';
 import type { Scenario } from './model/scenario';
 import { featuresOf } from './read/features';
 import { ignoreOf } from './read/ignore';

@@ -9,7 +9,7 @@ import {
   STRINGS,
 } from '../../base/arguments/check-fields';
 import { rulesOf, type GivenOptions } from '../../base/arguments/settings';
-import { VERSION_SETTINGS } from '../../runtime/settings';
+import { VERSION_SETTINGS } from '../../setup/settings/settings';
 import type { ExploreReport } from './report/report';
 import { KitThread } from '../kit-thread';
 import type { ExploreCalls } from './worker';

@@ -7,14 +7,11 @@ import { RealClock, systemRandom } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import type { MemberStatus } from '../../store';
 import { createKvClient } from '../../store/wire';
-import type { Cluster, ClusterInfo } from '../../runtime/cluster/cluster';
-import { apiServerNames, type ClusterOptions } from '../../runtime/cluster/options';
-import { prepareCluster } from '../../runtime/cluster/start-cluster';
-import { openStoreAccess, type StoreAccess } from '../../runtime/client/store-access';
-import type {
-  StartResult,
-  SupervisedChild,
-} from '../../runtime/cluster/supervisor/supervised-child';
+import type { Cluster, ClusterInfo } from '../../supervisor/cluster';
+import { apiServerNames, type ClusterOptions } from '../../setup/settings/cluster-options';
+import { prepareCluster } from '../../supervisor/start-cluster';
+import { openStoreAccess, type StoreAccess } from '../../setup/connect/store-access';
+import type { StartResult, SupervisedChild } from '../../supervisor/children/supervised-child';
 import type { Guard } from './guard';
 import { Links } from './links';
 import { routedNodeArgs, Routes } from './routes';

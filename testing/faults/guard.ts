@@ -5,14 +5,14 @@
  * supervisor, but not while they are paused.
  */
 import type { ChildProcess } from 'node:child_process';
-import { spawn } from '../../base/node/child-process';
+import { spawn } from '../../base/node/process/child-process';
 import {
   startChild,
   type ChildEnd,
   type ChildEvents,
   type ChildSpec,
   type RunningChild,
-} from '../../runtime/cluster/supervisor/child-process';
+} from '../../supervisor/children/child-process';
 
 /** Reads `run PID`, `ended PID`, `mounted PATH` and `temporary PATH` until its input ends. */
 const SCRIPT = `

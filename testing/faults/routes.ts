@@ -5,7 +5,7 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { builtPath } from '../../base/node/package-info';
-import type { NamedMember } from '../../runtime/options';
+import type { NamedMember } from '../../setup/settings/options';
 import type { Links } from './links';
 
 /** By process name and replica address, the local port of the link that leads there. */

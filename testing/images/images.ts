@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { RealClock } from '../../base/node';
-import type { ImageOptions } from '../../runtime/options';
+import type { ImageOptions } from '../../setup/settings/options';
 import type { PodRuntime } from '../../workloads';
 import { cacheArchive } from './archive/image-cache';
 import { ImageDir } from './archive/image-dir';

@@ -3,7 +3,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { basename, dirname, extname, resolve } from 'node:path';
 import { splitWords } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
-import { isExecutable } from '../../base/node/is-executable';
+import { isExecutable } from '../../base/node/process/is-executable';
 import { IMAGE_PATTERN } from '../../workloads';
 import type { Caller } from './environment';
 import { statOf } from './paths';

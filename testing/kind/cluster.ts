@@ -12,13 +12,13 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { RealClock } from '../../base/node';
-import { tryLockFile } from '../../base/node/file-lock';
+import { tryLockFile } from '../../base/node/disk/file-lock';
 import { delay } from '../../base/ports/clock';
-import { holderOf } from '../../base/node/directory-lock';
-import { stopCluster } from '../../runtime/cluster/stop-cluster';
-import { dataPaths, readOptionalFile, type DataPaths } from '../../runtime/data-dir/data-directory';
-import { KIND_CONTEXT, kindRoot } from '../../runtime/data-dir/kind-folders';
-import type { ImageOptions } from '../../runtime/options';
+import { holderOf } from '../../base/node/disk/directory-lock';
+import { stopCluster } from '../../supervisor/stop-cluster';
+import { dataPaths, readOptionalFile, type DataPaths } from '../../setup/data-dir/data-directory';
+import { KIND_CONTEXT, kindRoot } from '../../setup/data-dir/kind-folders';
+import type { ImageOptions } from '../../setup/settings/options';
 import type { ClusterPlan } from './plan';
 
 /** What the server starts from. */

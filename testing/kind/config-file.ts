@@ -1,7 +1,7 @@
 /** Parses a configuration as kind does: any scalar is a string, and no field may be unknown. */
 import { isPair, parseAllDocuments, visit, type Document, type Scalar } from 'yaml';
 import type { Json } from '../../apiserver/machinery/object';
-import { Section } from '../../runtime/client/control/kubeconfig/section';
+import { Section } from '../../setup/kubeconfig/section';
 
 const API_VERSION = 'kind.x-k8s.io/v1alpha4';
 const PATCHES = ['kubeadmConfigPatches', 'kubeadmConfigPatchesJSON6902'];

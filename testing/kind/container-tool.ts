@@ -1,6 +1,6 @@
 /** Takes an image from the tool that built it. */
 import { rmSync } from 'node:fs';
-import { spawnSync } from '../../base/node/child-process';
+import { spawnSync } from '../../base/node/process/child-process';
 import { splitWords } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
 import { systemCode } from '../../base/node';

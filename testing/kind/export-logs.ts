@@ -6,8 +6,8 @@ import { json } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import type { Pod } from '../../apiserver/controllers';
 import { CommandError } from '../../base/failure';
-import { sendRequest } from '../../base/node/http-request';
-import { findControlTarget } from '../../runtime/client/control/target';
+import { sendRequest } from '../../base/node/network/http-request';
+import { findControlTarget } from '../../admin/api/target';
 import type { KindCluster } from './cluster';
 
 const IDLE_TIMEOUT_MS = 30_000;

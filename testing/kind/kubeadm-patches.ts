@@ -2,7 +2,7 @@
 import { isAtLeast, type KubernetesVersion } from '../../apiserver/features';
 import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
 import type { Json } from '../../apiserver/machinery/object';
-import { Section } from '../../runtime/client/control/kubeconfig/section';
+import { Section } from '../../setup/kubeconfig/section';
 import { parseDocuments } from './config-file';
 
 /** What selects a document, log levels, and a behaviour that keelson always has. */

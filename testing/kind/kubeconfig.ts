@@ -15,9 +15,9 @@ import { isMap, isSeq, parse, parseDocument, stringify, type Document, type YAML
 import { CommandError } from '../../base/failure';
 import { systemCode } from '../../base/node';
 import { delay, type Clock } from '../../base/ports/clock';
-import { loadConfigFile } from '../../runtime/apiserver/config-file';
-import { parseSection } from '../../runtime/client/control/kubeconfig/section';
-import { readOptionalFile, writePrivateFile } from '../../runtime/data-dir/data-directory';
+import { loadConfigFile } from '../../setup/settings/config-file';
+import { parseSection } from '../../setup/kubeconfig/section';
+import { readOptionalFile, writePrivateFile } from '../../setup/data-dir/data-directory';
 
 const DISPLACED = '@displaced';
 const LISTS = ['clusters', 'contexts', 'users'] as const;

@@ -5,7 +5,7 @@ import {
   labelKeyProblems,
   labelValueProblems,
 } from '../../apiserver/machinery/name-validation';
-import type { Section } from '../../runtime/client/control/kubeconfig/section';
+import type { Section } from '../../setup/kubeconfig/section';
 import type { NamedNode } from '../../workloads';
 import type { NodeMount } from '../../workloads/node-options';
 import { CONTROL_PLANE } from '../../workloads/simulated-node';

@@ -8,8 +8,8 @@ import {
   type KubernetesVersion,
 } from '../../apiserver/features';
 import { isIpv4 } from '../../apiserver/machinery/addresses';
-import { Section } from '../../runtime/client/control/kubeconfig/section';
-import type { ClusterOptions } from '../../runtime/cluster/options';
+import { Section } from '../../setup/kubeconfig/section';
+import type { ClusterOptions } from '../../setup/settings/cluster-options';
 import type { NamedNode } from '../../workloads';
 import { isOfSystem } from '../images/node-folder';
 import { booleanAt, choiceAt, parseConfig, portAt } from './config-file';

@@ -1,6 +1,6 @@
 /** Chooses the range of a kind cluster's Pods. Pure. */
 import { IPv4 } from 'ipaddr.js';
-import type { Section } from '../../runtime/client/control/kubeconfig/section';
+import type { Section } from '../../setup/kubeconfig/section';
 import { RESERVED_POD_SUBNET } from '../../workloads/node-options';
 
 const DEFAULT = '10.244.0.0/16';

@@ -1,10 +1,10 @@
 /** The server of a kind cluster: in memory, with workloads and images, and kind's add-ons. */
 import { writeFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
-import { LOCAL_DEFAULTS, servingNames } from '../../runtime/cluster/options';
-import { kindRoot } from '../../runtime/data-dir/kind-folders';
-import { createMemoryPki } from '../../runtime/memory/credentials';
-import { startMemoryCluster } from '../../runtime/memory/memory-cluster';
+import { LOCAL_DEFAULTS, servingNames } from '../../setup/settings/cluster-options';
+import { kindRoot } from '../../setup/data-dir/kind-folders';
+import { createMemoryPki } from '../../setup/pki/memory-credentials';
+import { startMemoryCluster } from '../memory/memory-cluster';
 import { startService, type RunningService, type ServiceContext } from '../../runtime/service';
 import { nodeIp } from '../../workloads/kubelet/addresses';
 import { loadImages, type Images } from '../images/images';

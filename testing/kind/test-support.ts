@@ -3,10 +3,10 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { Pod } from '../../apiserver/controllers';
-import { linesOf, sendRequest } from '../../base/node/http-request';
+import { linesOf, sendRequest } from '../../base/node/network/http-request';
 import { builtPath } from '../../base/node/package-info';
-import { findControlTarget } from '../../runtime/client/control/target';
-import { readUpFile } from '../../runtime/cluster/up-file';
+import { findControlTarget } from '../../admin/api/target';
+import { readUpFile } from '../../setup/connect/up-file';
 
 export const PODS = '/api/v1/namespaces/default/pods';
 

@@ -2,10 +2,10 @@
 import type { JsonObject } from '../../apiserver/machinery/object';
 import { RealClock, StderrLogger, systemRandom, type CertifiedKey } from '../../base/node';
 import { throttleWarnings, type ThrottledLogger } from '../../runtime/apiserver/throttled-logger';
-import { withLocalWebhooks } from '../../runtime/memory/manifests/local-webhooks';
-import { readManifests } from '../../runtime/memory/manifests/read-manifests';
-import { createMemoryPki, issueUserCertificate } from '../../runtime/memory/credentials';
-import { startMemoryServer, type MemoryServer } from '../../runtime/memory/start-memory-server';
+import { withLocalWebhooks } from '../manifests/local-webhooks';
+import { readManifests } from '../manifests/read-manifests';
+import { createMemoryPki, issueUserCertificate } from '../../setup/pki/memory-credentials';
+import { startMemoryServer, type MemoryServer } from '../memory/start-memory-server';
 import type { ServiceContext } from '../../runtime/service';
 import type { TlsCredentials } from '../client/api-access';
 import { LazyUi } from '../control/lazy-ui';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { formatAddress, type CertifiedKey } from '../../base/node';
-import { issueServingCertificate } from '../../runtime/memory/credentials';
+import { issueServingCertificate } from '../../setup/pki/memory-credentials';
 import type { KeelsonOptions } from '../options';
 import type { ServerInfo } from './protocol';
 

@@ -7,7 +7,11 @@ import { runIfChanged } from './steps';
 
 /** Does nothing if the page's sources are unchanged. */
 export function bundlePageIfChanged(): void {
-  runIfChanged('page', [...filesBelow('ui'), 'tools/build/page.ts'], bundlePage);
+  runIfChanged(
+    'page',
+    [...filesBelow('ui/model'), ...filesBelow('ui/page'), 'tools/build/page.ts'],
+    bundlePage,
+  );
 }
 
 function bundlePage(): void {

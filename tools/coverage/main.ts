@@ -10,7 +10,20 @@ import { formatByFolder, type Lines } from './folders';
 
 const REPORT = '.tap/coverage';
 const RAW = resolve(REPORT, 'raw');
-const FOLDERS = ['apiserver', 'base', 'cli', 'raft', 'runtime', 'store', 'testing', 'workloads'];
+const FOLDERS = [
+  'admin',
+  'apiserver',
+  'backup',
+  'base',
+  'cli',
+  'raft',
+  'runtime',
+  'setup',
+  'store',
+  'supervisor',
+  'testing',
+  'workloads',
+];
 const NOT_PRODUCT = [
   '**/*.test.js',
   '**/{test-support,generated,conformance}/**',

@@ -8,9 +8,9 @@ import { createSigningKey, NodeHttpsClient, readApiFile, RealClock } from '../..
 import { builtPath } from '../../base/node/package-info';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
-import { imageFile, type BootstrapImage } from '../../runtime/memory/bootstrap-image';
-import { MemoryStore } from '../../runtime/memory/memory-store';
-import { SoleLeader } from '../../runtime/memory/sole-leader';
+import { imageFile, type BootstrapImage } from '../../testing/memory/bootstrap-image';
+import { MemoryStore } from '../../runtime/library/api/memory-store';
+import { SoleLeader } from '../../testing/memory/sole-leader';
 import { writeCompressed } from '../generate-api/compressed-file';
 
 const TIME = '2001-01-01T00:00:00Z';

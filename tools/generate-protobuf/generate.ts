@@ -16,7 +16,7 @@ const ENTRY_FILES: readonly string[] = [
   'bench/clients/etcd-counts.proto',
   'raft/core/conf-change.proto',
   'raft/transport/raft.proto',
-  'runtime/etcd/snapshot/records.proto',
+  'backup/etcd/records.proto',
   'store/command/store.proto',
   'store/etcd/proto/etcd.proto',
   'store/replica/maintenance/state-hash.proto',

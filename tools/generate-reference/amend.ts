@@ -8,7 +8,7 @@ import {
   type DeclarationReflection,
 } from 'typedoc';
 import { flagOf, type Settings } from '../../base/arguments/settings';
-import { API_SETTINGS, IMAGE_SETTINGS } from '../../runtime/settings';
+import { API_SETTINGS, IMAGE_SETTINGS } from '../../setup/settings/settings';
 import { code, fromHelp } from './markdown';
 
 const SETTINGS: Settings = { ...API_SETTINGS, ...IMAGE_SETTINGS };

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildProgram } from '../../cli/program';
-import { DATA_DIR_VARIABLE } from '../../runtime/cluster-settings';
+import { DATA_DIR_VARIABLE } from '../../setup/settings/cluster-settings';
 import { actionsPage } from './actions';
 import { apiPages } from './api';
 import { commandsPage } from './commands';

@@ -7,7 +7,7 @@ import { FAULT_ACTIONS } from '../../apiserver/control/faults/spec';
 import { packageRoot } from '../../base/node/package-info';
 import { buildProgram } from '../../cli/program';
 import { npm } from '../../cluster-test/launch/fixtures/cache';
-import { DATA_DIR_VARIABLE } from '../../runtime/cluster-settings';
+import { DATA_DIR_VARIABLE } from '../../setup/settings/cluster-settings';
 import { MEMBER_RULES } from '../../runtime/library/raft/options';
 import { StoreClient } from '../../store/client/store-client';
 import { OPTION_RULES } from '../../testing/options';

@@ -24,7 +24,7 @@ module.exports = {
     messages: {
       blocking:
         '{{name}} freezes the process if its volume hangs. Use node:fs/promises, or readSideFile ' +
-        'of base/node/side-files.ts. If this runs only before the process serves, disable the ' +
+        'of base/node/disk/side-files.ts. If this runs only before the process serves, disable the ' +
         'rule for the line and say so.',
     },
   },

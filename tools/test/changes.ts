@@ -37,7 +37,7 @@ export function changedFiles(base: string | undefined): readonly string[] {
 export function nextChange(): AbortSignal {
   const controller = new AbortController();
   setMaxListeners(0, controller.signal);
-  const others = ['docs', 'ui'].filter((folder) => existsSync(folder)).flatMap(filesBelow);
+  const others = ['docs', 'ui/page'].filter((folder) => existsSync(folder)).flatMap(filesBelow);
   // On Linux, a recursive watch of Node.js 26.1 still loses a file that an editor has replaced.
   const folders = new Set(['.', ...[...listSources(), ...others].map((path) => dirname(path))]);
   for (const folder of folders) {

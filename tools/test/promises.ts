@@ -6,7 +6,7 @@
  */
 export const PROMISES: Readonly<Record<string, readonly string[]>> = {
   'Raft is written from scratch': ['raft/core/paper', 'raft/node/raft-node'],
-  'runs over WebSockets': ['base/node/ws-network', 'raft/transport/transport'],
+  'runs over WebSockets': ['base/node/network/ws-network', 'raft/transport/transport'],
   'serves reads by ReadIndex': ['raft/core/read-index'],
   'MVCC on LevelDB': ['store/mvcc/mvcc', 'store/engine/engine'],
   'revisions, transactions, watches, leases': [

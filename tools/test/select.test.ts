@@ -111,7 +111,7 @@ t.test('only tests that can reach a bundle need the bundles', (t) => {
   for (const name of [
     'cluster-test/end-to-end/commands/up',
     'runtime/library/store/forms',
-    'runtime/memory/memory',
+    'testing/memory/memory',
     'testing/clock',
   ]) {
     t.ok(needsBundles([`${name}.test.ts`]), name);

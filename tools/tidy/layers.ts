@@ -29,9 +29,11 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['store/feed/', 3],
   ['store/legacy/', 3],
   ['store/replica/', 4],
-  ['store/backup/', 4],
   ['store/migrate/', 4],
   ['store/', 1],
+  ['backup/file/', 4],
+  ['backup/state/', 4],
+  ['backup/damaged/', 4],
   ['apiserver/features/', 1],
   ['apiserver/machinery/', 1],
   ['apiserver/schema/', 1],
@@ -52,18 +54,54 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['apiserver/http/', 7],
   ['apiserver/', 8],
   ['workloads/', 8],
-  ['ui/', 8],
-  ['bin/', 9],
-  ['cli/', 9],
-  ['runtime/', 9],
-  ['testing/', 9],
-  ['cluster-test/', 9],
-  ['bench/', 9],
-  ['tools/', 9],
+  ['ui/model/', 8],
+  ['ui/page/', 8],
 ];
 
-/** The layer of a file; a new top-level folder must be entered in the table first. */
+/** The folders of layer 9, from the bottom up. The longest matching prefix decides. */
+const WIRING: readonly string[] = [
+  'setup/settings/',
+  'setup/data-dir/',
+  'setup/pki/',
+  'setup/machines/',
+  'setup/kubeconfig/',
+  'setup/connect/',
+  'backup/offline/',
+  'backup/etcd/',
+  'backup/read/',
+  'backup/save/',
+  'backup/restore/',
+  'backup/schedule/',
+  'backup/test-support/',
+  'runtime/',
+  'runtime/member/',
+  'runtime/replica/',
+  'runtime/etcd/',
+  'runtime/apiserver/',
+  'runtime/library/',
+  'runtime/api-entry.ts',
+  'runtime/raft-entry.ts',
+  'runtime/store-entry.ts',
+  'admin/',
+  'supervisor/',
+  'ui/server/',
+  'testing/',
+  'cluster-test/',
+  'cli/',
+  'bin/',
+  'bench/',
+  'tools/',
+];
+
+/** The position of a file's folder in {@link WIRING}, or -1. */
+function placeOf(path: string): number {
+  const prefixes = WIRING.filter((prefix) => path.startsWith(prefix));
+  return WIRING.indexOf(prefixes.toSorted((a, b) => b.length - a.length)[0] ?? '');
+}
+
+/** The layer of a file; a new folder must be entered in one of the tables first. */
 export function layerOf(path: string): number {
+  if (placeOf(path) >= 0) return 9;
   const row = LAYERS.find(([prefix]) => path.startsWith(prefix));
   if (row === undefined) throw new Error(`No layer is known for ${path}: enter it in layers.ts`);
   return row[1];
@@ -74,16 +112,25 @@ export function topFolderOf(path: string): string {
   return path.split('/')[0] ?? '';
 }
 
+/** Why `to` lies above `from`, or undefined if it does not. */
+function upwardImport(from: string, to: string): string | undefined {
+  if (layerOf(to) > layerOf(from)) return `goes up from layer ${layerOf(from)} to ${layerOf(to)}`;
+  if (placeOf(to) <= placeOf(from)) return undefined;
+  return `goes up from ${WIRING[placeOf(from)]} to ${WIRING[placeOf(to)]}`;
+}
+
+/** Test support below layer 9 may use any layer but the wiring, apart from cluster-test/. */
+export function testSupportViolation(from: string, to: string): string | undefined {
+  const isAllowed = layerOf(from) < 9 && (layerOf(to) < 9 || topFolderOf(to) === 'cluster-test');
+  return isAllowed ? undefined : upwardImport(from, to);
+}
+
 /** Why `from` may not import `to`, or undefined if it may. */
 export function importViolation(from: string, to: string): string | undefined {
-  const fromLayer = layerOf(from);
-  const toLayer = layerOf(to);
   const fromFolder = topFolderOf(from);
   const toFolder = topFolderOf(to);
-  if (toLayer > fromLayer) {
-    return `goes up from layer ${String(fromLayer)} to ${String(toLayer)}`;
-  }
-  if (fromLayer === 9) return undefined;
+  const upward = upwardImport(from, to);
+  if (upward !== undefined || layerOf(from) === 9) return upward;
   if (to.startsWith('base/node/') && !from.startsWith('base/node/')) {
     return 'base/node holds the real edges: only layer 9 wires them in';
   }
@@ -91,10 +138,9 @@ export function importViolation(from: string, to: string): string | undefined {
   if (toFolder === 'base' || fromFolder === toFolder) return undefined;
   if (from.startsWith('store/mvcc/') && to === 'raft/service/member-table.ts') return undefined;
   if (fromFolder === 'store' && toFolder === 'raft') {
-    return /^store\/(replica|backup)\//.test(from)
-      ? undefined
-      : 'only store/replica and store/backup may import raft';
+    return from.startsWith('store/replica/') ? undefined : 'only store/replica may import raft';
   }
+  if (fromFolder === 'backup' && (toFolder === 'store' || toFolder === 'raft')) return undefined;
   if (fromFolder === 'workloads' && toFolder === 'apiserver') return undefined;
   if (fromFolder === 'apiserver' && toFolder === 'store') {
     return to === 'store/index.ts' ? undefined : 'apiserver sees store/index.ts alone';
@@ -134,18 +180,18 @@ export const SIDE_DOORS: readonly string[] = [
 
 /** For each restricted external module, the files that may import it. */
 export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
-  [/^ws$/, /^base\/node\/ws-(network|link|messages|refusal)\.ts$/],
+  [/^ws$/, /^base\/node\/network\/ws-(network|link|messages|refusal)\.ts$/],
   [
     /^level$|^classic-level$/,
     /^store\/engine\/level\/(level-engine|\S+\/(prepare|snapshots|cursor|write-changes))\.ts$/,
   ],
   [/^@node-rs\/crc32$/, /^store\/engine\/level\/formats\/checksum\.ts$/],
-  [/^@node-rs\/bcrypt$/, /^base\/node\/real-credentials\.ts$/],
+  [/^@node-rs\/bcrypt$/, /^base\/node\/crypto\/real-credentials\.ts$/],
   [/^@noble\/ciphers/, /^base\/bundled\/salsa\.ts$/],
   [/^protobufjs/, /^(base|apiserver\/schema)\/protobuf\//],
   [/^@peculiar\//, /^base\/bundled\/asn1\.ts$/],
-  [/\/bundled\/asn1$/, /^base\/node\/certificate-(signer|reader|details)\.ts$/],
-  [/^fs-native-extensions$/, /^base\/node\/file-lock\.ts$/],
+  [/\/bundled\/asn1$/, /^base\/node\/certificates\/certificate-(signer|reader|details)\.ts$/],
+  [/^fs-native-extensions$/, /^base\/node\/disk\/file-lock\.ts$/],
   [/^bytes-iec$/, /^cli\//],
   [/^commander$/, /^cli\//],
   [/^htmlparser2$/, /^base\/bundled\/html-tokenizer\.ts$/],
@@ -159,15 +205,15 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/\/bundled\/sorted-btree$/, /^base\/collections\/ordered-map\.ts$/],
   [/\/bundled\/re2js$/, /^apiserver\/machinery\/re2\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
-  [/^node:fs(\/promises)?$/, /^base\/(node|files)\/|^store\/backup\/snapshot-file\.ts$/],
+  [/^node:fs(\/promises)?$/, /^base\/(node|files)\/|^backup\/file\/snapshot-file\.ts$/],
   [/^node:(fs|worker_threads)/, /^base\/node\//],
   // The WebSocket code needs the types of the HTTP server that carries its upgrades.
   [
     /^node:https?2?$/,
-    /^base\/node\/(http[2s]?|ws)-|^(base\/http|apiserver\/http\/server|store\/etcd\/grpc)\//,
+    /\/node\/network\/(http[2s]?|ws)-|^(base\/http|apiserver\/http\/server|store\/etcd\/grpc)\//,
   ],
   [
     /^node:(crypto|tls)$/,
-    /^(base\/(node|tls|digest)|store\/backup)\/|^apiserver\/((auth|crd)\/|http\/server\/server\.)/,
+    /^(base\/(node|tls|digest)|backup)\/|^apiserver\/((auth|crd)\/|http\/server\/server\.)/,
   ],
 ];

@@ -9,7 +9,14 @@ import * as ts from 'typescript';
 import { packageRoot } from '../../base/node/package-info';
 import { areasNeededBy, homeOf, ROWS } from '../test/areas';
 import { fileCycles, folderCycles } from './cycles';
-import { DOORS, layerOf, importViolation, OPEN_FOLDERS, SIDE_DOORS } from './layers';
+import {
+  DOORS,
+  layerOf,
+  importViolation,
+  OPEN_FOLDERS,
+  SIDE_DOORS,
+  testSupportViolation,
+} from './layers';
 import { parseSource, readSources, type SourceFile } from './source-tree';
 import { openingComplaints, wordingComplaints } from './wording';
 
@@ -29,11 +36,12 @@ function none(t: Check, complaints: readonly string[], rule: string): void {
 
 t.test('no import goes up a layer or across top-level folders', (t) => {
   const complaints: string[] = [];
-  for (const file of product) {
+  for (const file of sources.filter(({ path }) => !path.endsWith('.test.ts'))) {
+    const check = file.isTest ? testSupportViolation : importViolation;
     for (const { target, line } of file.imports) {
       if (target === undefined) continue;
       if (!byPath.has(target)) continue;
-      const violation = importViolation(file.path, target);
+      const violation = check(file.path, target);
       if (violation !== undefined)
         complaints.push(`${file.path}:${String(line)} ${target} ${violation}`);
     }
@@ -52,6 +60,8 @@ t.test('a folder with an index is imported through it', (t) => {
       if (isInside || OPEN_FOLDERS.includes(folder) || !byPath.has(`${folder}/index.ts`)) continue;
       // The root files of the API server are the contract of the controllers that run in it.
       if (folder === 'apiserver' && file.path.startsWith('workloads/')) continue;
+      // So are those of the store for its backups.
+      if (folder === 'store' && file.path.startsWith('backup/')) continue;
       if (target !== `${folder}/index.ts`) {
         complaints.push(`${file.path}:${String(line)} enters ${target}: import ${folder}`);
       }
@@ -121,11 +131,16 @@ t.test('a folder cycle is found through lazy requires, type imports and tests', 
   t.end();
 });
 
-t.test('runtime/ and testing/ do not parse arguments, print or exit', (t) => {
+t.test('the folders below cli/ do not parse arguments, print or exit', (t) => {
   const forbidden = /'commander'|\bconsole\.\w+|\bprocess\.(argv|std(out|err)|exit)|\bfd: [12]\b/g;
   const complaints = sources
     // In a worker thread, exiting ends only the thread.
-    .filter((file) => /^(runtime|testing(?!\/(thread|worker)))\//.test(file.path) && !file.isTest)
+    .filter(
+      (file) =>
+        /^(setup|backup|runtime|admin|supervisor|ui\/server|testing(?!\/(thread|worker)))\//.test(
+          file.path,
+        ) && !file.isTest,
+    )
     .flatMap(({ path, text }) => (text.match(forbidden) ?? []).map((use) => `${path}: ${use}`));
   none(t, complaints, 'that belongs in cli/');
   t.end();

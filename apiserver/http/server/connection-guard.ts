@@ -4,7 +4,7 @@ import type { ApiHandler } from '../../machinery/api-handler';
 import { tooManyRequests } from '../../machinery/status';
 import { errorResponse } from '../encoding/respond';
 
-/** See `base/node/connection-limit.ts`. */
+/** See `base/node/network/connection-limit.ts`. */
 export interface ConnectionGuard {
   guard(server: Server): void;
   isBeyond(socket: Socket): boolean;

@@ -1,7 +1,7 @@
 /** Calls methods in a worker thread, which keeps real timers and runs while the test blocks. */
 import { MessagePort, type ResourceLimits, type Worker } from 'node:worker_threads';
 import { describeWithCauses } from '../../thrown';
-import { startThread } from '../inheritance';
+import { startThread } from '../process/inheritance';
 import type { Call, Methods, Reply } from './messages';
 
 type CallResult = { readonly value: unknown } | { readonly error: Error };

@@ -3,7 +3,7 @@ import {
   startApiServer,
   type StartApiServerOptions,
 } from '../../../runtime/apiserver/start-apiserver';
-import type { LogOptions } from '../../../runtime/options';
+import type { LogOptions } from '../../../setup/settings/options';
 import { limitApiServerHeap } from '../../../runtime/process-tuning';
 import { runService } from '../../run-service';
 

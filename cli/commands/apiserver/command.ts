@@ -1,9 +1,13 @@
 /** Flags and help of `keelson apiserver`. */
 import type { Command } from 'commander';
 import type { StartApiServerOptions } from '../../../runtime/apiserver/start-apiserver';
-import { LOG_SETTINGS } from '../../../runtime/cluster-settings';
-import type { LogOptions } from '../../../runtime/options';
-import { FRONT_PROXY_SETTINGS, SERVER_SETTINGS, STORAGE_SETTINGS } from '../../../runtime/settings';
+import { LOG_SETTINGS } from '../../../setup/settings/cluster-settings';
+import type { LogOptions } from '../../../setup/settings/options';
+import {
+  FRONT_PROXY_SETTINGS,
+  SERVER_SETTINGS,
+  STORAGE_SETTINGS,
+} from '../../../setup/settings/settings';
 import { apiOptionGroups } from '../../flags/api-flags';
 import { storeOptions } from '../../flags/flags';
 import { flagsOf } from '../../flags/setting-flags';

@@ -1,9 +1,9 @@
 /** `keelson certs`. */
 import { RealClock } from '../../../base/node';
-import { listCertificates, renewCertificates } from '../../../runtime/admin/certificates';
-import type { ClusterFile } from '../../../runtime/data-dir/data-directory';
-import { bundleDirectory } from '../../../runtime/cluster/machines/admin-directory';
-import { hostOf } from '../../../runtime/cluster/machines/plan';
+import { listCertificates, renewCertificates } from '../../../admin/certificates';
+import type { ClusterFile } from '../../../setup/data-dir/data-directory';
+import { bundleDirectory } from '../../../setup/machines/admin-directory';
+import { hostOf } from '../../../setup/machines/plan';
 import { print, printJson, printTable } from '../../output/print';
 
 export interface CertsFlags {

@@ -1,6 +1,6 @@
 /** Flags and help of `keelson certs`. */
 import type { Command } from 'commander';
-import type { RotateOptions } from '../../../runtime/admin/rotation';
+import type { RotateOptions } from '../../../admin/rotation';
 import { dataDirOption, outputOption } from '../../flags/flags';
 import type { CertsFlags } from './certs';
 

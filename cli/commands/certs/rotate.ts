@@ -1,14 +1,10 @@
 /** `keelson certs rotate` and `keelson certs check`. */
 import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
-import { checkCertificates, isBehind } from '../../../runtime/admin/certificate-check';
-import { rotateAuthorities, type RotateOptions } from '../../../runtime/admin/rotation';
-import { dataPaths } from '../../../runtime/data-dir/data-directory';
-import {
-  nextStep,
-  readRotationState,
-  type RotationStep,
-} from '../../../runtime/pki/rotation-state';
+import { checkCertificates, isBehind } from '../../../admin/certificate-check';
+import { rotateAuthorities, type RotateOptions } from '../../../admin/rotation';
+import { dataPaths } from '../../../setup/data-dir/data-directory';
+import { nextStep, readRotationState, type RotationStep } from '../../../setup/pki/rotation-state';
 import { print, printJson, printLines, printTable } from '../../output/print';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { printCopies, type CertsFlags } from './certs';

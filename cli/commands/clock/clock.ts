@@ -1,7 +1,7 @@
 /** `keelson clock`: calls the clock routes of an in-memory server. */
-import { ControlClient } from '../../../runtime/client/control/client';
-import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
-import type { ClockReading } from '../../../runtime/memory/clock/routes';
+import { ControlClient } from '../../../admin/api/client';
+import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
+import type { ClockReading } from '../../../testing/memory/clock/routes';
 import { print } from '../../output/print';
 
 /** Prints the cluster's time, after advancing it if there is a duration. */

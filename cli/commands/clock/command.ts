@@ -1,6 +1,6 @@
 /** Flags and help of `keelson clock`. */
 import type { Command } from 'commander';
-import type { TargetOptions } from '../../../runtime/client/control/target';
+import type { TargetOptions } from '../../../admin/api/target';
 import { controlOptions } from '../../flags/control-flags';
 
 /** Adds the commands. */

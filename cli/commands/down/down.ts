@@ -1,5 +1,5 @@
 /** `keelson down`: stops the `keelson up` that runs on a data directory. */
-import { stopCluster } from '../../../runtime/cluster/stop-cluster';
+import { stopCluster } from '../../../supervisor/stop-cluster';
 import { print } from '../../output/print';
 
 /** Stops the cluster. One that is not running is no error. */

@@ -4,7 +4,7 @@ import { cpSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { CA, OpenSslPki } from '../etcd/test-support/openssl-pki';
-import type { UsageReport } from '../../../runtime/admin/usage/usage';
+import type { UsageReport } from '../../../admin/usage/usage';
 import { openStore } from '../../../runtime/store-entry';
 import { startEtcd, startEtcdCluster } from '../../../cluster-test/launch/etcd-process';
 import { KEELSON, keelson } from '../../../cluster-test/launch/process-cluster';

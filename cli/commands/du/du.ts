@@ -1,11 +1,11 @@
 /** `keelson du`: scans a store or a backup, and prints what fills it. */
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
-import { withBackupVersions } from '../../../runtime/admin/backup-versions';
-import type { UsageQuery } from '../../../runtime/admin/usage/tally';
-import { backupUsage, storeUsage } from '../../../runtime/admin/usage/usage';
-import { withStoreAccess } from '../../../runtime/client/command-access';
-import type { StoreOptions } from '../../../runtime/options';
+import { withBackupVersions } from '../../../backup/read/backup-versions';
+import type { UsageQuery } from '../../../admin/usage/tally';
+import { backupUsage, storeUsage } from '../../../admin/usage/usage';
+import { withStoreAccess } from '../../../admin/access/command-access';
+import type { StoreOptions } from '../../../setup/settings/options';
 import { printError, printJson, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 import { exitOnSignal } from '../exit-on-signal';

@@ -2,8 +2,8 @@
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { showBytes } from '../../../base/encoding/key-text';
 import { renderTable } from '../../../base/table';
-import type { UsageRow } from '../../../runtime/admin/usage/tally';
-import type { UsageReport } from '../../../runtime/admin/usage/usage';
+import type { UsageRow } from '../../../admin/usage/tally';
+import type { UsageReport } from '../../../admin/usage/usage';
 
 /** Keys come last in their rows, so that a long one does not widen a table. */
 export function formatUsage(report: UsageReport): string {

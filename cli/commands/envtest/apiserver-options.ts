@@ -8,14 +8,14 @@ import { CommandError } from '../../../base/failure';
 import { formatAddress } from '../../../base/node';
 import type { FrontProxyOptions } from '../../../runtime/apiserver/front-proxy';
 import type { ApiServerStandInOptions } from '../../../testing/envtest/start-apiserver';
-import { EXTERNAL_AUTH_SETTINGS } from '../../../runtime/external-auth-settings';
+import { EXTERNAL_AUTH_SETTINGS } from '../../../setup/settings/external-auth-settings';
 import type {
   AccessOptions,
   ApiFileOptions,
   ExternalAuthOptions,
   LogOptions,
-} from '../../../runtime/options';
-import { ACCESS_SETTINGS } from '../../../runtime/settings';
+} from '../../../setup/settings/options';
+import { ACCESS_SETTINGS } from '../../../setup/settings/settings';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { toggleOf } from '../../flags/parsers';
 

@@ -1,7 +1,7 @@
 /** Flags and help of `keelson envtest`, and the hidden commands that its executables run. */
 import { Option, type Command } from 'commander';
 import { offeredBy } from '../../../base/arguments/settings';
-import { API_SETTINGS } from '../../../runtime/settings';
+import { API_SETTINGS } from '../../../setup/settings/settings';
 import { commaList } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';
 import type { EnvtestFlags } from './envtest';

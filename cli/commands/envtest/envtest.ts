@@ -7,7 +7,7 @@ import {
 } from '../../../base/arguments/settings';
 import { checkApiFeatures, checkVersion } from '../../../runtime/apiserver/check-options';
 import { writeAssets } from '../../../testing/envtest/assets';
-import { API_SETTINGS } from '../../../runtime/settings';
+import { API_SETTINGS } from '../../../setup/settings/settings';
 import { printValue } from '../../output/print';
 
 /** The flags of `keelson envtest`. All but `dir` are written into the executables. */

@@ -51,7 +51,7 @@ function jwtOf(options: ReturnType<typeof optionsOf>): LoginOptions['jwt'] {
   const nanos = parseDurationNanos(ttl);
   if (nanos === undefined) throw invalid(`ttl must be a duration such as 10m, got "${ttl}"`);
   const { jwtKey } =
-    require('../../../base/node/jwt-key') as typeof import('../../../base/node/jwt-key');
+    require('../../../base/node/crypto/jwt-key') as typeof import('../../../base/node/crypto/jwt-key');
   try {
     const [privateKey, publicKey] = [options.get('priv-key'), options.get('pub-key')].map((path) =>
       path === undefined ? undefined : readFileSync(path),

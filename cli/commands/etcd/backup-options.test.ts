@@ -2,8 +2,8 @@
 import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { restoreMember } from '../../../runtime/admin/restore';
-import { planBackups } from '../../../runtime/cluster/backups/backup-plan';
+import { restoreMember } from '../../../backup/restore/restore';
+import { planBackups } from '../../../backup/schedule/backup-plan';
 import { connectStore } from '../../../runtime/library/store/connect-store';
 import { memberOptionsOf } from './member-options';
 import { readSettings } from './sources';

@@ -1,7 +1,7 @@
 /** Translates the flags of scheduled backups, as `keelson up` does. */
 import { CommandError } from '../../../base/failure';
-import { BACKUP_SETTINGS } from '../../../runtime/cluster-settings';
-import type { BackupOptions } from '../../../runtime/cluster/backups/options';
+import { BACKUP_SETTINGS } from '../../../setup/settings/cluster-settings';
+import type { BackupOptions } from '../../../setup/settings/backup-options';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { longIntervalMs, wholeNumber } from '../../flags/parsers';
 

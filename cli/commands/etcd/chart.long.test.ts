@@ -7,7 +7,7 @@ import { packageRoot } from '../../../base/node/package-info';
 import { longIntervalMs } from '../../flags/parsers';
 import { memberOptionsOf } from './member-options';
 import { readSettings } from './sources';
-import { etcdIdentityOf } from '../../../runtime/etcd/member/identity';
+import { etcdIdentityOf } from '../../../setup/data-dir/etcd/identity';
 import { startKeelson } from '../../../testing';
 import { findHelm, Kubectl, run } from '../../../cluster-test/launch/kubectl';
 

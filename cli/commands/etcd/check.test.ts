@@ -12,10 +12,7 @@ import { whyUnusable } from '../../../cluster-test/differential/etcd/etcd-oracle
 import { planEtcdCluster, startEtcd, startMember } from '../../../cluster-test/launch/etcd-process';
 import { run } from '../../../cluster-test/launch/kubectl';
 import { KEELSON } from '../../../cluster-test/launch/process-cluster';
-import {
-  checkOwnCertificate,
-  checkPeerCertificates,
-} from '../../../runtime/etcd/check/certificates';
+import { checkOwnCertificate, checkPeerCertificates } from '../../../admin/etcd-check/certificates';
 import { newAuthority, type Files } from '../../../runtime/replica/test-support/real-members';
 
 const directory = t.testdir({ tmp: {} });

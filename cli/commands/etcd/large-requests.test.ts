@@ -4,7 +4,7 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
-import { restoreMember } from '../../../runtime/admin/restore';
+import { restoreMember } from '../../../backup/restore/restore';
 import { etcdCaller } from '../../../runtime/replica/test-support/real-members';
 import { connectStore } from '../../../runtime/store-entry';
 import type { Revision } from '../../../store';

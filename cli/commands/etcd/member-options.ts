@@ -4,7 +4,7 @@ import { CommandError } from '../../../base/failure';
 import { heldFormatRefusal } from '../../../base/releases';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import type { EtcdMemberOptions } from '../../../runtime/etcd/member/start-member';
-import type { LogOptions, DataOptions } from '../../../runtime/options';
+import type { LogOptions, DataOptions } from '../../../setup/settings/options';
 import { historyOf } from '../../../runtime/replica/history';
 import type { RequestLimits } from '../../../store/limits';
 import { requestLimitsOf } from '../../../store/replica';

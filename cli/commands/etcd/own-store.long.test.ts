@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { runToEnd } from '../../../base/node/child-process';
+import { runToEnd } from '../../../base/node/process/child-process';
 import { builtPath } from '../../../base/node/package-info';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { pollUntil } from '../../../base/test-support/wait';

@@ -1,6 +1,6 @@
 /** Translates etcd's URL and TLS settings into the ports of a member. */
 import { CommandError } from '../../../base/failure';
-import { formatUrl, parseClientUrl, parseUrl } from '../../../runtime/replica/port-url';
+import { formatUrl, parseClientUrl, parseUrl } from '../../../setup/settings/port-url';
 import type { ReplicaPorts } from '../../../runtime/replica/ports';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { originsOf } from './cors';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { builtPath } from '../../../base/node/package-info';
-import { clusterStatus } from '../../../runtime/admin/status';
+import { clusterStatus } from '../../../admin/status';
 import { checkPeerSource } from '../../../runtime/replica/port-tls';
 import {
   etcdCaller,

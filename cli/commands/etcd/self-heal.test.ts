@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { freePorts } from '../../../base/test-support/free-ports';
-import { listMembers } from '../../../runtime/admin/members';
+import { listMembers } from '../../../admin/members';
 import { connectStore } from '../../../runtime/store-entry';
 import { eventually, KEELSON, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
 import { Workspace } from '../../../cluster-test/launch/workspace';

@@ -1,7 +1,7 @@
 /**
  * Every setting of etcd 3.4 to 3.6, and what `keelson etcd` does with it. A setting is rejected if
  * ignoring it would weaken security, lock out clients or form the wrong cluster. The defaults of
- * the member's name and first cluster are in `runtime/etcd/member/identity.ts`.
+ * the member's name and first cluster are in `setup/data-dir/etcd/identity.ts`.
  */
 import {
   flagTableOf,

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
-import { createUpgradeServer } from '../../../base/node/http-listener';
+import { createUpgradeServer } from '../../../base/node/network/http-listener';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { etcdCaller, newAuthority } from '../../../runtime/replica/test-support/real-members';
 import { Cluster, KV } from '../../../store/etcd/proto';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { openSslSuitesOf } from '../../../base/tls';
-import { etcdPaths } from '../../../runtime/etcd/member/identity';
+import { etcdPaths } from '../../../setup/data-dir/etcd/identity';
 import type { PortTls, ReplicaPorts } from '../../../runtime/replica/ports';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { CLIENT_ALLOWED_CN } from './settings';

@@ -12,7 +12,7 @@ import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
 import { echo, startServer } from '../../../apiserver/test-support/test-server';
 import { launchChromium, missingChromium } from '../../../cluster-test/end-to-end/browser/chromium';
-import { startUiServer } from '../../../runtime/client/ui/ui-server';
+import { startUiServer } from '../../../ui/server/ui-server';
 import { planMembers } from '../../../runtime/replica/test-support/real-members';
 import { memberOptionsOf } from './member-options';
 import { readSettings } from './sources';

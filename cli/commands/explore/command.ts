@@ -1,6 +1,6 @@
 /** `keelson explore`: its flags and help. */
 import type { Command } from 'commander';
-import { VERSION_SETTINGS } from '../../../runtime/settings';
+import { VERSION_SETTINGS } from '../../../setup/settings/settings';
 import { outputOption } from '../../flags/flags';
 import { commaList, intervalMs, wholeNumber } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';

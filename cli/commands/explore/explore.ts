@@ -4,7 +4,7 @@ import { valuesOf, type GivenOptions } from '../../../base/arguments/settings';
 import { whenAborted } from '../../../base/async/abortable';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError, describeFailure } from '../../../base/failure';
-import { VERSION_SETTINGS } from '../../../runtime/settings';
+import { VERSION_SETTINGS } from '../../../setup/settings/settings';
 import { exitCodeOf } from '../../../testing/command/start-command';
 import { explore, type ExploreHooks, type Progress } from '../../../testing/explore/explore';
 import { exitCodeFor, whyInconclusive } from '../../../testing/explore/report/exit-code';

@@ -3,8 +3,8 @@ import type { FaultStatus } from '../../../apiserver/control';
 import { MATCH_FIELDS } from '../../../apiserver/control/match';
 import { FAULT_OPTIONS } from '../../../apiserver/control/faults/spec';
 import { CommandError } from '../../../base/failure';
-import { ControlClient } from '../../../runtime/client/control/client';
-import { findControlTarget } from '../../../runtime/client/control/target';
+import { ControlClient } from '../../../admin/api/client';
+import { findControlTarget } from '../../../admin/api/target';
 import { printTable } from '../../output/print';
 import { pairs, pick, plural, report, type ControlFlags } from '../control-output';
 

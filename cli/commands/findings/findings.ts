@@ -1,13 +1,10 @@
 /** `keelson findings`: reads a server's findings and prints them. */
 import type { FindingPage } from '../../../apiserver/control';
 import { CLIENT_KINDS } from '../../../apiserver/control/findings/finding';
-import {
-  ControlClient,
-  type CallOptions,
-  type ControlTarget,
-} from '../../../runtime/client/control/client';
-import { formatFindings } from '../../../runtime/client/control/format-findings';
-import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
+import { ControlClient, type CallOptions } from '../../../admin/api/client';
+import type { ControlTarget } from '../../../setup/kubeconfig/control-target';
+import { formatFindings } from '../../../admin/api/format-findings';
+import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { printError, printJson, printLines } from '../../output/print';
 

@@ -4,9 +4,9 @@ import { parseTrustedJson, stringifyJson } from '../../../apiserver/machinery/js
 import type { Json } from '../../../apiserver/machinery/object';
 import { utf8 } from '../../../base/encoding/bytes';
 import { CommandError } from '../../../base/failure';
-import { ControlClient } from '../../../runtime/client/control/client';
-import { fetchHistory } from '../../../runtime/client/control/history';
-import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
+import { ControlClient } from '../../../admin/api/client';
+import { fetchHistory } from '../../../admin/api/history';
+import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
 import { printLines, printStyled } from '../../output/print';
 import { formatHistory } from './format';
 

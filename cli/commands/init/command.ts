@@ -1,6 +1,6 @@
 /** Flags and help of `keelson init`. */
 import type { Command } from 'commander';
-import type { InitOptions } from '../../../runtime/cluster/machines/init';
+import type { InitOptions } from '../../../setup/machines/init';
 import { dataDirOption } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
 

@@ -1,5 +1,5 @@
 /** `keelson init`. */
-import { initCluster, type InitOptions } from '../../../runtime/cluster/machines/init';
+import { initCluster, type InitOptions } from '../../../setup/machines/init';
 import { printBundles } from '../../output/bundles';
 import { print, printError } from '../../output/print';
 

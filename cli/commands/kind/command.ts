@@ -1,6 +1,10 @@
 /** Flags and help of `keelson kind`, and the hidden commands behind its executable. */
 import { Option, type Command } from 'commander';
-import { IMAGE_SETTINGS, VERSION_SETTINGS, WORKLOAD_SETTINGS } from '../../../runtime/settings';
+import {
+  IMAGE_SETTINGS,
+  VERSION_SETTINGS,
+  WORKLOAD_SETTINGS,
+} from '../../../setup/settings/settings';
 import { findingOptions } from '../../flags/finding-flags';
 import { commaList } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';

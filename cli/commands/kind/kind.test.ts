@@ -4,7 +4,7 @@ import { join, relative } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
 import { RealClock } from '../../../base/node';
-import { createMemoryPki } from '../../../runtime/memory/credentials';
+import { createMemoryPki } from '../../../setup/pki/memory-credentials';
 import { restrictionRemedy } from '../../../testing/images/isolated/restrictions';
 import { DEFAULT_CONFIG } from '../../../testing/kind/config-file';
 import { renamedKubeconfig, UserKubeconfig } from '../../../testing/kind/kubeconfig';

@@ -1,6 +1,6 @@
 /** `keelson kind`: writes the stand-in and prints its folder. */
 import { checkApiFeatures } from '../../../runtime/apiserver/check-options';
-import type { ApiFeatureOptions, ImageOptions } from '../../../runtime/options';
+import type { ApiFeatureOptions, ImageOptions } from '../../../setup/settings/options';
 import { writeStandIns } from '../../../testing/command/stand-ins';
 import { goScript } from '../../../testing/kind/go-stand-in';
 import type { FindingFlags } from '../../flags/finding-flags';

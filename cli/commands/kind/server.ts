@@ -1,7 +1,7 @@
 /** The background process that `kind create cluster` starts. */
 import { watchFile } from 'node:fs';
 import { describeFailure } from '../../../base/failure';
-import { LOCAL_DEFAULTS } from '../../../runtime/cluster/options';
+import { LOCAL_DEFAULTS } from '../../../setup/settings/cluster-options';
 import { KindCluster } from '../../../testing/kind/cluster';
 import { startKindServer } from '../../../testing/kind/start-server';
 import { reportStart } from '../up/detach';

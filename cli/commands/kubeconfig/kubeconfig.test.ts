@@ -6,8 +6,8 @@ import t from 'tap';
 import { splitWords } from '../../../base/encoding/shell';
 import { Kubectl } from '../../../cluster-test/launch/kubectl';
 import { eventually, keelson, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
-import { issueUserKubeconfig } from '../../../runtime/admin/user-kubeconfig';
-import { initCluster } from '../../../runtime/cluster/machines/init';
+import { issueUserKubeconfig } from '../../../admin/user-kubeconfig';
+import { initCluster } from '../../../setup/machines/init';
 
 const DAY_MS = 86_400_000;
 

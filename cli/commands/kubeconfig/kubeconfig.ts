@@ -4,8 +4,8 @@ import { resolve } from 'node:path';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError, describeFailure } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
-import { issueUserKubeconfig } from '../../../runtime/admin/user-kubeconfig';
-import { writePrivateFile } from '../../../runtime/data-dir/data-directory';
+import { issueUserKubeconfig } from '../../../admin/user-kubeconfig';
+import { writePrivateFile } from '../../../setup/data-dir/data-directory';
 import { print, printError, printValue } from '../../output/print';
 
 export interface KubeconfigFlags {

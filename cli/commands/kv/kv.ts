@@ -5,7 +5,7 @@
 import { concatBytes, keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { CommandError } from '../../../base/failure';
-import type { StoreOptions } from '../../../runtime/options';
+import type { StoreOptions } from '../../../setup/settings/options';
 import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../../../store';
 import { keyText, print, printValue } from '../../output/print';
 import { stopSignal, withStoreClient } from '../store-client';

@@ -6,7 +6,7 @@ import { plainKey } from '../../../base/encoding/key-text';
 import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
-import type { StoreOptions } from '../../../runtime/options';
+import type { StoreOptions } from '../../../setup/settings/options';
 import { keyText, print, printValue } from '../../output/print';
 import { stopSignal, withStoreClient } from '../store-client';
 

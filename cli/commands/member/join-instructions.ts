@@ -1,9 +1,9 @@
 /** What `keelson member add` prints about starting the new member. */
-import { memberOf, type AddedMember } from '../../../runtime/admin/members';
-import { bundleDirectory } from '../../../runtime/cluster/machines/admin-directory';
-import { hostOf } from '../../../runtime/cluster/machines/plan';
-import type { StoreOptions } from '../../../runtime/options';
-import { peerNameOf } from '../../../runtime/pki/pki';
+import { memberOf, type AddedMember } from '../../../admin/members';
+import { bundleDirectory } from '../../../setup/machines/admin-directory';
+import { hostOf } from '../../../setup/machines/plan';
+import type { StoreOptions } from '../../../setup/settings/options';
+import { peerNameOf } from '../../../setup/pki/pki';
 import { memberIdName } from '../../../store/replica/withdrawal/records';
 import { serveCommand } from '../../output/bundles';
 import { quoteForShell } from '../../../base/encoding/shell';

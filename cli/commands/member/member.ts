@@ -1,5 +1,5 @@
 /** `keelson member`: prints the member list and the results of membership changes. */
-import { memberRows } from '../../../runtime/admin/member-rows';
+import { memberRows } from '../../../admin/member-rows';
 import {
   addMember,
   listMembers,
@@ -7,8 +7,8 @@ import {
   moveMember,
   promoteMember,
   removeMember,
-} from '../../../runtime/admin/members';
-import type { StoreOptions } from '../../../runtime/options';
+} from '../../../admin/members';
+import type { StoreOptions } from '../../../setup/settings/options';
 import type { MemberInfo, MemberList } from '../../../store';
 import { print, printError, printJson, printTable } from '../../output/print';
 import { joinInstructions } from './join-instructions';

@@ -1,7 +1,7 @@
 /** What `keelson member remove` prints about the removed machine's keys. */
-import { dataPaths, requireClusterFile } from '../../../runtime/data-dir/data-directory';
-import type { StoreOptions } from '../../../runtime/options';
-import { nextStep, readRotationState } from '../../../runtime/pki/rotation-state';
+import { dataPaths, requireClusterFile } from '../../../setup/data-dir/data-directory';
+import type { StoreOptions } from '../../../setup/settings/options';
+import { nextStep, readRotationState } from '../../../setup/pki/rotation-state';
 import { quoteForShell } from '../../../base/encoding/shell';
 
 /** No lines for a local cluster, whose members share one directory. */

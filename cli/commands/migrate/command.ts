@@ -1,6 +1,6 @@
 /** `keelson migrate` on the command line. */
 import type { Command } from 'commander';
-import { ETCD_TLS_SETTINGS } from '../../../runtime/settings';
+import { ETCD_TLS_SETTINGS } from '../../../setup/settings/settings';
 import { flagsOf } from '../../flags/setting-flags';
 import type { MigrateFlags } from './migrate';
 

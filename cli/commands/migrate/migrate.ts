@@ -2,11 +2,11 @@
 import { CommandError } from '../../../base/failure';
 import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
-import { readUpFile } from '../../../runtime/cluster/up-file';
-import { dataPaths } from '../../../runtime/data-dir/data-directory';
-import { openEtcd } from '../../../runtime/etcd/client';
-import { checkedServers, type EtcdServers } from '../../../runtime/etcd/servers';
-import { openStoreAccess } from '../../../runtime/client/store-access';
+import { readUpFile } from '../../../setup/connect/up-file';
+import { dataPaths } from '../../../setup/data-dir/data-directory';
+import { openEtcd } from '../../../setup/connect/etcd-client';
+import { checkedServers, type EtcdServers } from '../../../setup/settings/etcd-servers';
+import { openStoreAccess } from '../../../setup/connect/store-access';
 import type { TxnKv } from '../../../store';
 import { migrate } from '../../../store/migrate/migration';
 import { createKvClient } from '../../../store/wire';

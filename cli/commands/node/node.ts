@@ -1,6 +1,6 @@
 /** `keelson node fail` and `keelson node recover`. */
-import { ControlClient } from '../../../runtime/client/control/client';
-import { findControlTarget } from '../../../runtime/client/control/target';
+import { ControlClient } from '../../../admin/api/client';
+import { findControlTarget } from '../../../admin/api/target';
 import { report, type ControlFlags } from '../control-output';
 
 /** Calls the route of the verb and prints the result. */

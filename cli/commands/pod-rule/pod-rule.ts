@@ -1,7 +1,7 @@
 /** `keelson pod-rule …`: calls the routes of Pod rules and prints the results. */
 import type { AddedPodRule, PodRuleStatus } from '../../../workloads';
-import { ControlClient } from '../../../runtime/client/control/client';
-import { findControlTarget } from '../../../runtime/client/control/target';
+import { ControlClient } from '../../../admin/api/client';
+import { findControlTarget } from '../../../admin/api/target';
 import { pairs, pick, plural, report, type ControlFlags } from '../control-output';
 import { printError, printTable } from '../../output/print';
 

@@ -1,14 +1,14 @@
 /** Flags and help of `keelson replica`. */
 import type { Command } from 'commander';
-import { LOG_SETTINGS } from '../../../runtime/cluster-settings';
-import type { LogOptions } from '../../../runtime/options';
+import { LOG_SETTINGS } from '../../../setup/settings/cluster-settings';
+import type { LogOptions } from '../../../setup/settings/options';
 import type { StartReplicaOptions } from '../../../runtime/replica/start-replica';
 import {
   MEMBER_SETTINGS,
   REPLICA_NETWORK_SETTINGS,
   DATA_SETTINGS,
   SLOW_SETTINGS,
-} from '../../../runtime/store-settings';
+} from '../../../setup/settings/store-settings';
 import { dataDirOption } from '../../flags/flags';
 import { memberList, memberName } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';

@@ -1,6 +1,6 @@
 /** `keelson replica`: runs one in the foreground. */
-import { planBackups } from '../../../runtime/cluster/backups/backup-plan';
-import type { LogOptions } from '../../../runtime/options';
+import { planBackups } from '../../../backup/schedule/backup-plan';
+import type { LogOptions } from '../../../setup/settings/options';
 import { startIdentifiedReplica } from '../../../runtime/replica/identified-replica';
 import type { IdentifiedReplicaOptions } from '../../../runtime/replica/identified-replica';
 import { unusedReplicaFlags } from '../../flags/unused-flags';

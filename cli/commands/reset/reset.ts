@@ -1,7 +1,7 @@
 /** `keelson reset`: calls the reset and snapshot routes of an in-memory server. */
-import { ControlClient } from '../../../runtime/client/control/client';
-import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
-import type { SnapshotInfo } from '../../../runtime/memory/reset/snapshots';
+import { ControlClient } from '../../../admin/api/client';
+import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
+import type { SnapshotInfo } from '../../../testing/memory/reset/snapshots';
 import { print } from '../../output/print';
 
 export interface ResetFlags extends TargetOptions {

@@ -1,6 +1,6 @@
 /** Flags and help of `keelson run`. */
 import { Option, type Command } from 'commander';
-import { LOG_SETTINGS, SERVING_SETTINGS } from '../../../runtime/cluster-settings';
+import { LOG_SETTINGS, SERVING_SETTINGS } from '../../../setup/settings/cluster-settings';
 import { apiOptionGroups, imageOptions } from '../../flags/api-flags';
 import { findingOptions } from '../../flags/finding-flags';
 import { manifestsOption } from '../../flags/flags';

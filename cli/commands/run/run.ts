@@ -8,16 +8,16 @@ import { join, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { describeFailure } from '../../../base/failure';
 import { CommandStartError, startCommand } from '../../../testing/command/start-command';
-import type { ControlTarget } from '../../../runtime/client/control/client';
-import { formatFindings } from '../../../runtime/client/control/format-findings';
-import { findControlTarget } from '../../../runtime/client/control/target';
+import type { ControlTarget } from '../../../setup/kubeconfig/control-target';
+import { formatFindings } from '../../../admin/api/format-findings';
+import { findControlTarget } from '../../../admin/api/target';
 import {
   startMemoryCluster,
   type MemoryCluster,
   type MemoryClusterOptions,
-} from '../../../runtime/memory/memory-cluster';
-import { DATA_DIR_VARIABLE } from '../../../runtime/cluster-settings';
-import type { ImageOptions } from '../../../runtime/options';
+} from '../../../testing/memory/memory-cluster';
+import { DATA_DIR_VARIABLE } from '../../../setup/settings/cluster-settings';
+import type { ImageOptions } from '../../../setup/settings/options';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { reportFailure } from '../../output/failure';
 import { fetchFindings, isFailure, warnIfUnfindable } from '../findings/findings';

@@ -1,17 +1,17 @@
 /** Flags and help of `keelson serve`. */
 import type { Command } from 'commander';
-import type { MachineOptions } from '../../../runtime/cluster/machines/machine-processes';
+import type { MachineOptions } from '../../../supervisor/machines/machine-processes';
 import {
   BACKUP_SETTINGS,
   FORGET_SETTINGS,
   LOG_SETTINGS,
   MACHINE_SETTINGS,
-} from '../../../runtime/cluster-settings';
+} from '../../../setup/settings/cluster-settings';
 import {
   REPLICA_NETWORK_SETTINGS,
   DATA_SETTINGS,
   SLOW_SETTINGS,
-} from '../../../runtime/store-settings';
+} from '../../../setup/settings/store-settings';
 import { apiOptionGroups } from '../../flags/api-flags';
 import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';

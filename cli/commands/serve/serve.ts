@@ -1,11 +1,11 @@
 /** `keelson serve`: runs a machine in the foreground. */
-import { serverArguments } from '../../../base/node/inheritance';
+import { serverArguments } from '../../../base/node/process/inheritance';
 import {
   machineContext,
   type MachineOptions,
-} from '../../../runtime/cluster/machines/machine-processes';
-import { startMachine } from '../../../runtime/cluster/machines/start-machine';
-import { checkProcessOptions } from '../../../runtime/cluster/preparation';
+} from '../../../supervisor/machines/machine-processes';
+import { startMachine } from '../../../supervisor/machines/start-machine';
+import { checkProcessOptions } from '../../../supervisor/preparation';
 import { planSettings } from '../../flags/remembered/plan-settings';
 import { STORABLE } from '../../flags/remembered/rules';
 import { unusedServeFlags } from '../../flags/unused-flags';

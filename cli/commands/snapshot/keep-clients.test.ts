@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Kubectl } from '../../../cluster-test/launch/kubectl';
 import { keelson, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
-import { readKeptClients } from '../../../runtime/admin/kept-clients';
-import { initCluster } from '../../../runtime/cluster/machines/init';
-import { LOCAL_DEFAULTS } from '../../../runtime/cluster/options';
-import { prepareCluster } from '../../../runtime/cluster/start-cluster';
-import { dataPaths } from '../../../runtime/data-dir/data-directory';
-import { readStoredSettings, SETTINGS_FILE } from '../../../runtime/data-dir/settings-file';
-import { writeRotationState } from '../../../runtime/pki/rotation-state';
+import { readKeptClients } from '../../../backup/restore/kept-clients';
+import { initCluster } from '../../../setup/machines/init';
+import { LOCAL_DEFAULTS } from '../../../setup/settings/cluster-options';
+import { prepareCluster } from '../../../supervisor/start-cluster';
+import { dataPaths } from '../../../setup/data-dir/data-directory';
+import { readStoredSettings, SETTINGS_FILE } from '../../../setup/data-dir/settings-file';
+import { writeRotationState } from '../../../setup/pki/rotation-state';
 
 t.test('kubeconfigs and tokens outlast the loss of the data, and a watch gets 410', async (t) => {
   const root = t.testdir();

@@ -6,9 +6,9 @@ import {
   restoreMember,
   type Restored,
   type RestoreOptions,
-} from '../../../runtime/admin/restore';
-import { takeoverOf } from '../../../runtime/admin/restore-source';
-import type { BootstrapFlags } from '../../../runtime/etcd/member/identity';
+} from '../../../backup/restore/restore';
+import { takeoverOf } from '../../../backup/restore/restore-source';
+import type { BootstrapFlags } from '../../../setup/data-dir/etcd/identity';
 import type { RevisionSettings } from '../../../store/first-revision';
 import { printBundles } from '../../output/bundles';
 import { print, printError, printErrorLines, printLines } from '../../output/print';

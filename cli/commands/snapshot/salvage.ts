@@ -1,7 +1,7 @@
 /** `keelson snapshot salvage`. */
 import { plainKey, showBytes } from '../../../base/encoding/key-text';
-import { salvageDirectory, type SalvageSettings } from '../../../runtime/admin/salvage';
-import type { DoubtfulRange, SalvageReport } from '../../../store/backup/damaged/salvage-damaged';
+import { salvageDirectory, type SalvageSettings } from '../../../backup/save/salvage';
+import type { DoubtfulRange, SalvageReport } from '../../../backup/damaged/salvage-damaged';
 import { print, printJson } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 import { exitOnSignal } from '../exit-on-signal';

@@ -25,14 +25,14 @@ import {
   readClusterFile,
   dataPaths,
   makePrivateDirectory,
-} from '../../../runtime/data-dir/data-directory';
-import { writeMemberFile } from '../../../runtime/data-dir/member-file';
+} from '../../../setup/data-dir/data-directory';
+import { writeMemberFile } from '../../../setup/data-dir/member-file';
 import {
   checkSnapshotFile,
   openSnapshotFile,
   readState,
   writeSnapshotFile,
-} from '../../../store/backup/snapshot-file';
+} from '../../../backup/file/snapshot-file';
 import { runMemberRestore, runSnapshotRestore } from './restore';
 import { runVerify } from '../verify/verify';
 

@@ -1,12 +1,14 @@
 /** `keelson snapshot save`, `convert` and `inspect`. */
+import { withStoreAccess } from '../../../admin/access/command-access';
 import {
   convertSnapshot,
   inspectSnapshot,
   saveSnapshot,
   type SaveSettings,
   type SnapshotSummary,
-} from '../../../runtime/admin/snapshot';
-import type { StoreOptions } from '../../../runtime/options';
+  type WithAccess,
+} from '../../../backup/save/snapshot';
+import type { StoreOptions } from '../../../setup/settings/options';
 import { withProgress } from '../../output/progress-line';
 import { removeCopyOnSignal } from '../exit-on-signal';
 import { print, printError, printJson } from '../../output/print';
@@ -22,7 +24,8 @@ export type SnapshotConvertFlags = Pick<SnapshotSaveFlags, 'output' | 'force'>;
 /** Saves a snapshot and prints its summary. */
 export async function runSnapshotSave(path: string, flags: SnapshotSaveFlags): Promise<void> {
   removeCopyOnSignal(flags);
-  printSaved(await withProgress((show) => saveSnapshot(path, flags, show)), flags);
+  const withAccess: WithAccess = (use) => withStoreAccess(flags, 'read', use);
+  printSaved(await withProgress((show) => saveSnapshot(path, withAccess, flags, show)), flags);
 }
 
 /** Converts a snapshot and prints the summary of the result. */

@@ -1,6 +1,6 @@
 /** What `keelson status` says of alarms; its table is a test of real processes. */
 import t from 'tap';
-import { foundingConflicts, isServed } from '../../../runtime/admin/status';
+import { foundingConflicts, isServed } from '../../../admin/status';
 import type { Alarm, MemberStatus } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
 import { alarmLines, backupLines, formatLines, lagOf, undeleteLines } from './status';

@@ -1,10 +1,10 @@
 /** `keelson status`: one row a member, asked of each member itself. */
 import { CommandError } from '../../../base/failure';
-import { clusterStatus, foundingConflicts, isServed } from '../../../runtime/admin/status';
-import type { BackupStatus } from '../../../runtime/cluster/backups/status';
-import { undecodableObjects } from '../../../runtime/client/control/undecodable';
-import { stoppedClusterError } from '../../../runtime/data-dir/stopped';
-import type { StoreOptions } from '../../../runtime/options';
+import { clusterStatus, foundingConflicts, isServed } from '../../../admin/status';
+import type { BackupStatus } from '../../../backup/schedule/status';
+import { undecodableObjects } from '../../../admin/api/undecodable';
+import { stoppedClusterError } from '../../../setup/data-dir/stopped';
+import type { StoreOptions } from '../../../setup/settings/options';
 import type { Alarm, Alarms, MemberFormat } from '../../../store';
 import { membersWithoutAuthentication } from '../../../store/member-authentication';
 import { TWO_FOUNDINGS_REMEDY } from '../../../store/founding';

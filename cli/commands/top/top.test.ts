@@ -11,8 +11,8 @@ import {
   KEELSON,
   ProcessCluster,
 } from '../../../cluster-test/launch/process-cluster';
-import { clusterLoad } from '../../../runtime/admin/top';
-import { openStoreAccess } from '../../../runtime/client/store-access';
+import { clusterLoad } from '../../../admin/top';
+import { openStoreAccess } from '../../../setup/connect/store-access';
 import { planMembers } from '../../../runtime/replica/test-support/real-members';
 import { connectStore, openStore } from '../../../runtime/store-entry';
 import { Auth, KV, Watch } from '../../../store/etcd/proto';

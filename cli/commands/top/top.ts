@@ -2,9 +2,9 @@
 import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
-import { clusterLoad } from '../../../runtime/admin/top';
-import { withStoreAccess } from '../../../runtime/client/command-access';
-import type { StoreOptions } from '../../../runtime/options';
+import { clusterLoad } from '../../../admin/top';
+import { withStoreAccess } from '../../../admin/access/command-access';
+import type { StoreOptions } from '../../../setup/settings/options';
 import { canRedraw, printJson, printLines, redraw } from '../../output/print';
 import { stopSignal } from '../store-client';
 import { formatLoad, sortLoad, type SortColumn } from './format';

@@ -1,6 +1,6 @@
 /** The requests of `keelson transfer-leadership`, and its output when the transfer fails (R12). */
 import t from 'tap';
-import { chooseTransfer, describeRefusal } from '../../../runtime/admin/transfer';
+import { chooseTransfer, describeRefusal } from '../../../admin/transfer';
 import type { MemberStatus, TransferReason } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
 import { runTransfer } from './transfer';

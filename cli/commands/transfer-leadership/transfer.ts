@@ -1,6 +1,6 @@
 /** `keelson transfer-leadership`: prints the outcome of a transfer. */
 import { CommandError } from '../../../base/failure';
-import { transferLeadership, type TransferOptions } from '../../../runtime/admin/transfer';
+import { transferLeadership, type TransferOptions } from '../../../admin/transfer';
 import { print, printJson } from '../../output/print';
 
 export interface TransferFlags extends TransferOptions {

@@ -4,21 +4,17 @@ import { hasCode } from '../../../base/error';
 import { describeFailure } from '../../../base/failure';
 import { InvalidTokenLog } from '../../../base/invalid-token-log';
 import { RealClock, systemRandom } from '../../../base/node';
-import { ControlClient } from '../../../runtime/client/control/client';
-import { findControlTarget, type TargetOptions } from '../../../runtime/client/control/target';
-import { openStoreAccess } from '../../../runtime/client/store-access';
-import { storeRoutes } from '../../../runtime/client/ui/store/routes';
-import { withStoreAlone } from '../../../runtime/client/ui/store/store-alone';
-import { startUiServer, type UiSources } from '../../../runtime/client/ui/ui-server';
-import type { UiTargets } from '../../../runtime/client/ui/upstream';
-import { readUpFile } from '../../../runtime/cluster/up-file';
-import {
-  dataPaths,
-  holdsOneMember,
-  readClusterFile,
-} from '../../../runtime/data-dir/data-directory';
-import { etcdPaths } from '../../../runtime/etcd/member/identity';
-import type { StoreOptions } from '../../../runtime/options';
+import { ControlClient } from '../../../admin/api/client';
+import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
+import { openStoreAccess } from '../../../setup/connect/store-access';
+import { storeRoutes } from '../../../ui/server/store/routes';
+import { withStoreAlone } from '../../../ui/server/store/store-alone';
+import { startUiServer, type UiSources } from '../../../ui/server/ui-server';
+import type { UiTargets } from '../../../ui/server/upstream';
+import { readUpFile } from '../../../setup/connect/up-file';
+import { dataPaths, holdsOneMember, readClusterFile } from '../../../setup/data-dir/data-directory';
+import { etcdPaths } from '../../../setup/data-dir/etcd/identity';
+import type { StoreOptions } from '../../../setup/settings/options';
 import { print, printError, printErrorLines } from '../../output/print';
 import { removeCopyOnSignal } from '../exit-on-signal';
 

@@ -2,8 +2,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import type { BackupVersions } from '../../../runtime/admin/backup-versions';
-import { BackupPast, spanOf } from '../../../runtime/undelete/backup';
+import type { BackupVersions } from '../../../backup/read/backup-versions';
+import { BackupPast, spanOf } from '../../../admin/undelete/backup';
 import type { Revision } from '../../../store';
 import {
   APP,

@@ -1,6 +1,6 @@
 /** Flags and help of `keelson undelete`. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import type { Span } from '../../../runtime/undelete/past';
+import type { Span } from '../../../admin/undelete/past';
 import { RealClock } from '../../../base/node';
 import { storeUserOptions } from '../../flags/flags';
 import { fileList, intervalMs, wholeNumber } from '../../flags/parsers';

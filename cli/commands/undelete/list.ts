@@ -6,9 +6,9 @@ import {
   type DeletionRow,
   type Obstacle,
   type Tally,
-} from '../../../runtime/undelete/deletion-list';
-import { describeDelete } from '../../../runtime/undelete/large-deletes';
-import { describeStart, nothingFound, type Source } from '../../../runtime/undelete/selection';
+} from '../../../admin/undelete/deletion-list';
+import { describeDelete } from '../../../admin/undelete/large-deletes';
+import { describeStart, nothingFound, type Source } from '../../../admin/undelete/selection';
 import type { Parts, UndeleteFlags } from './parts';
 import { keyCount, plainRows, sampleText, timeText } from './report';
 import type { SurveyedStore } from './surveyed-store';

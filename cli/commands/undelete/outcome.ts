@@ -1,14 +1,14 @@
 /** Keeps the account of one undelete: what became of each key, and which of them the user lacks. */
 import { bytesId } from '../../../base/encoding/bytes';
-import type { Result } from '../../../runtime/undelete/apply';
+import type { Result } from '../../../admin/undelete/apply';
 import {
   crdWithoutObjects,
   isEvent,
   isReplaceable,
   type Scope,
-} from '../../../runtime/undelete/kubernetes';
-import type { Verdict } from '../../../runtime/undelete/plan';
-import type { Survey } from '../../../runtime/undelete/survey';
+} from '../../../admin/undelete/kubernetes';
+import type { Verdict } from '../../../admin/undelete/plan';
+import type { Survey } from '../../../admin/undelete/survey';
 import type { Group, Groups } from './report';
 
 /** A key's id has a character per byte. */

@@ -1,11 +1,11 @@
 /** The flags of `keelson undelete`, and what it runs on. */
 import type { Clock } from '../../../base/ports/clock';
-import type { StoreOptions } from '../../../runtime/options';
-import type { OpenBackup } from '../../../runtime/undelete/backup-directory';
-import type { PastKv } from '../../../runtime/undelete/history';
-import type { KnownDelete } from '../../../runtime/undelete/large-deletes';
-import type { Span } from '../../../runtime/undelete/past';
-import type { Retained } from '../../../runtime/undelete/retained';
+import type { StoreOptions } from '../../../setup/settings/options';
+import type { OpenBackup } from '../../../admin/undelete/backup-directory';
+import type { PastKv } from '../../../admin/undelete/history';
+import type { KnownDelete } from '../../../admin/undelete/large-deletes';
+import type { Span } from '../../../admin/undelete/past';
+import type { Retained } from '../../../admin/undelete/retained';
 import type { TxnKv } from '../../../store';
 import type { StoreTuning } from '../../../store/tuning';
 import type { Since } from './since-flag';

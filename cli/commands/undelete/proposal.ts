@@ -1,19 +1,19 @@
 /** Opens the source that the flags name, and reads what they select from it. */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { quoteForShell } from '../../../base/encoding/shell';
-import type { BackupVersions } from '../../../runtime/admin/backup-versions';
-import { BackupPast, spanOf } from '../../../runtime/undelete/backup';
-import type { Removal } from '../../../runtime/undelete/deletions';
-import type { LeaseObstacle } from '../../../runtime/undelete/leases';
-import type { Origin } from '../../../runtime/undelete/listing';
+import type { BackupVersions } from '../../../backup/read/backup-versions';
+import { BackupPast, spanOf } from '../../../admin/undelete/backup';
+import type { Removal } from '../../../admin/undelete/deletions';
+import type { LeaseObstacle } from '../../../admin/undelete/leases';
+import type { Origin } from '../../../admin/undelete/listing';
 import {
   selectFromBackup,
   selectFromHistory,
   type Selection,
   type Source,
-} from '../../../runtime/undelete/selection';
-import { SinceSearch, type Start } from '../../../runtime/undelete/since';
-import { survey } from '../../../runtime/undelete/survey';
+} from '../../../admin/undelete/selection';
+import { SinceSearch, type Start } from '../../../admin/undelete/since';
+import { survey } from '../../../admin/undelete/survey';
 import type { Parts, UndeleteFlags } from './parts';
 import type { Since } from './since-flag';
 

@@ -1,10 +1,10 @@
 /** What `keelson undelete` shows: keys and counts, never values. */
 import { plainKey, showBytes } from '../../../base/encoding/key-text';
 import { renderTable } from '../../../base/table';
-import type { Result } from '../../../runtime/undelete/apply';
-import { describeDelete, type KnownDelete } from '../../../runtime/undelete/large-deletes';
-import type { Listed, Missing } from '../../../runtime/undelete/listing';
-import type { Verdict } from '../../../runtime/undelete/plan';
+import type { Result } from '../../../admin/undelete/apply';
+import { describeDelete, type KnownDelete } from '../../../admin/undelete/large-deletes';
+import type { Listed, Missing } from '../../../admin/undelete/listing';
+import type { Verdict } from '../../../admin/undelete/plan';
 
 export type Group = Verdict | Result | 'deletedAgain';
 

@@ -1,9 +1,9 @@
 /** One run of `keelson undelete`: a restore if the flags select something, and otherwise a list. */
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
-import { isBackupDirectory } from '../../../runtime/undelete/backup-directory';
-import { isSingleKey, type Scope } from '../../../runtime/undelete/kubernetes';
-import { LaterDeletes } from '../../../runtime/undelete/later-deletes';
+import { isBackupDirectory } from '../../../admin/undelete/backup-directory';
+import { isSingleKey, type Scope } from '../../../admin/undelete/kubernetes';
+import { LaterDeletes } from '../../../admin/undelete/later-deletes';
 import { list, type ListReport } from './list';
 import type { Parts, UndeleteFlags } from './parts';
 import { restore, type Report } from './restore';

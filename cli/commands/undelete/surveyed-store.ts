@@ -1,15 +1,15 @@
 /** Reads the running store's history once, for a list as for a restore. */
 import { escapeControls } from '../../../base/encoding/escape-controls';
-import { splitAtPauses, type Removal } from '../../../runtime/undelete/deletions';
-import { History } from '../../../runtime/undelete/history';
-import { judgeWith, type JudgeOptions } from '../../../runtime/undelete/judge';
-import type { Scope } from '../../../runtime/undelete/kubernetes';
-import { compactedDeletes, type KnownDelete } from '../../../runtime/undelete/large-deletes';
-import { leaseObstacles, notingNamed, type LeaseObstacle } from '../../../runtime/undelete/leases';
-import type { Origin } from '../../../runtime/undelete/listing';
-import { isParentAbsent } from '../../../runtime/undelete/plan';
-import type { Source } from '../../../runtime/undelete/selection';
-import { survey } from '../../../runtime/undelete/survey';
+import { splitAtPauses, type Removal } from '../../../admin/undelete/deletions';
+import { History } from '../../../admin/undelete/history';
+import { judgeWith, type JudgeOptions } from '../../../admin/undelete/judge';
+import type { Scope } from '../../../admin/undelete/kubernetes';
+import { compactedDeletes, type KnownDelete } from '../../../admin/undelete/large-deletes';
+import { leaseObstacles, notingNamed, type LeaseObstacle } from '../../../admin/undelete/leases';
+import type { Origin } from '../../../admin/undelete/listing';
+import { isParentAbsent } from '../../../admin/undelete/plan';
+import type { Source } from '../../../admin/undelete/selection';
+import { survey } from '../../../admin/undelete/survey';
 import type { Parts, UndeleteFlags } from './parts';
 
 /** The running store as the command began. */

@@ -1,9 +1,9 @@
 /** What the user must know of a plan, besides its groups of keys. */
 import { quoteForShell } from '../../../base/encoding/shell';
-import type { AbsentParent } from '../../../runtime/undelete/absent-parents';
-import { IDENTITY } from '../../../runtime/undelete/encryption-keys';
-import type { Plan } from '../../../runtime/undelete/plan';
-import type { Conflict } from '../../../runtime/undelete/service-addresses';
+import type { AbsentParent } from '../../../admin/undelete/absent-parents';
+import { IDENTITY } from '../../../admin/undelete/encryption-keys';
+import type { Plan } from '../../../admin/undelete/plan';
+import type { Conflict } from '../../../admin/undelete/service-addresses';
 import type { Outcome } from './outcome';
 import type { Proposal } from './proposal';
 

@@ -6,9 +6,9 @@ import {
   LOG_SETTINGS,
   SERVING_SETTINGS,
   UP_SETTINGS,
-} from '../../../runtime/cluster-settings';
-import { STORAGE_SETTINGS } from '../../../runtime/settings';
-import { DATA_SETTINGS, SLOW_SETTINGS } from '../../../runtime/store-settings';
+} from '../../../setup/settings/cluster-settings';
+import { STORAGE_SETTINGS } from '../../../setup/settings/settings';
+import { DATA_SETTINGS, SLOW_SETTINGS } from '../../../setup/settings/store-settings';
 import { apiOptionGroups, imageOptions } from '../../flags/api-flags';
 import { manifestsOption } from '../../flags/flags';
 import { withPullVariable } from '../../flags/pull-variable';

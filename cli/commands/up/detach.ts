@@ -2,11 +2,11 @@
 import type { SpawnOptions } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { spawn } from '../../../base/node/child-process';
+import { spawn } from '../../../base/node/process/child-process';
 import { CommandError } from '../../../base/failure';
-import { serverArguments, serverVariables } from '../../../base/node/inheritance';
-import { withoutInherited } from '../../../base/node/inherited-descriptors';
-import { dataPaths, makeDataDirectory } from '../../../runtime/data-dir/data-directory';
+import { serverArguments, serverVariables } from '../../../base/node/process/inheritance';
+import { withoutInherited } from '../../../base/node/process/inherited-descriptors';
+import { dataPaths, makeDataDirectory } from '../../../setup/data-dir/data-directory';
 import { print } from '../../output/print';
 
 const DETACHED_VARIABLE = 'KEELSON_DETACHED';

@@ -1,9 +1,9 @@
 /** `--image`, for `keelson up --memory` and `keelson run`. */
 import { CommandError } from '../../../base/failure';
-import { dataPaths } from '../../../runtime/data-dir/data-directory';
-import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
-import type { ExternalAuthOptions, ImageOptions } from '../../../runtime/options';
-import { runsImages } from '../../../runtime/settings';
+import { dataPaths } from '../../../setup/data-dir/data-directory';
+import type { MemoryClusterOptions } from '../../../testing/memory/memory-cluster';
+import type { ExternalAuthOptions, ImageOptions } from '../../../setup/settings/options';
+import { runsImages } from '../../../setup/settings/settings';
 import type { Images } from '../../../testing/images/images';
 
 type ImageFlags = ImageOptions &

@@ -4,15 +4,15 @@ import { decodeTextFile } from '../../../base/encoding/text-file';
 import { CommandError } from '../../../base/failure';
 import { droppedLine, LineWriter, RealClock, StderrLogger, systemRandom } from '../../../base/node';
 import { packageVersion } from '../../../base/node/package-info';
-import { providerWarnings } from '../../../runtime/cluster/login-warnings';
-import { ManifestText } from '../../../runtime/memory/manifests/manifest';
-import type { ManifestSource } from '../../../runtime/memory/manifests/read-manifests';
+import { providerWarnings } from '../../../supervisor/login-warnings';
+import { ManifestText } from '../../../testing/manifests/manifest';
+import type { ManifestSource } from '../../../testing/manifests/read-manifests';
 import { throttleWarnings } from '../../../runtime/apiserver/throttled-logger';
 import {
   startMemoryCluster,
   type MemoryClusterOptions,
-} from '../../../runtime/memory/memory-cluster';
-import type { ImageOptions, LogOptions } from '../../../runtime/options';
+} from '../../../testing/memory/memory-cluster';
+import type { ImageOptions, LogOptions } from '../../../setup/settings/options';
 import type { ServiceContext } from '../../../runtime/service';
 import { serverOutput } from '../../output/server-output';
 import { workloadsLine } from '../../output/workloads';

@@ -1,6 +1,6 @@
 /** The ways to stop `keelson up`. */
 import type { Socket } from 'node:net';
-import { onParentGone, onTerminalGone } from '../../../runtime/cluster/supervisor/child-channel';
+import { onParentGone, onTerminalGone } from '../../../supervisor/children/child-channel';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { isDetached } from './detach';
 

@@ -1,17 +1,17 @@
 /** `keelson up`: runs a supervised cluster until a signal stops it. */
 import { CommandError, describeFailure } from '../../../base/failure';
-import { serverArguments } from '../../../base/node/inheritance';
+import { serverArguments } from '../../../base/node/process/inheritance';
 import { packageVersion } from '../../../base/node/package-info';
-import { apiFileSummary } from '../../../runtime/cluster/api-file-summary';
-import type { ClusterInfo } from '../../../runtime/cluster/cluster';
-import { droppedLoginWarnings, providerWarnings } from '../../../runtime/cluster/login-warnings';
-import type { ClusterOptions } from '../../../runtime/cluster/options';
-import { checkProcessOptions } from '../../../runtime/cluster/preparation';
-import { prepareCluster } from '../../../runtime/cluster/start-cluster';
-import { undecodableObjects } from '../../../runtime/client/control/undecodable';
-import type { MemoryClusterOptions } from '../../../runtime/memory/memory-cluster';
-import type { ImageOptions } from '../../../runtime/options';
-import { runsImages } from '../../../runtime/settings';
+import { apiFileSummary } from '../../../supervisor/api-file-summary';
+import type { ClusterInfo } from '../../../supervisor/cluster';
+import { droppedLoginWarnings, providerWarnings } from '../../../supervisor/login-warnings';
+import type { ClusterOptions } from '../../../setup/settings/cluster-options';
+import { checkProcessOptions } from '../../../supervisor/preparation';
+import { prepareCluster } from '../../../supervisor/start-cluster';
+import { undecodableObjects } from '../../../admin/api/undecodable';
+import type { MemoryClusterOptions } from '../../../testing/memory/memory-cluster';
+import type { ImageOptions } from '../../../setup/settings/options';
+import { runsImages } from '../../../setup/settings/settings';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { planSettings, type SettingsPlan } from '../../flags/remembered/plan-settings';
 import { STORABLE } from '../../flags/remembered/rules';

@@ -1,12 +1,12 @@
 /** `keelson verify`: checks stopped members for corruption and prints a line for each. */
 import { basename, dirname } from 'node:path';
 import { CommandError } from '../../../base/failure';
-import { memberDirectories } from '../../../runtime/admin/member-directories';
-import { readStoppedMember } from '../../../runtime/admin/offline-member';
-import { dataPaths, readClusterFile } from '../../../runtime/data-dir/data-directory';
-import { hasHadLog } from '../../../runtime/data-dir/lost-data';
-import type { OfflineMember } from '../../../store/backup/offline-member';
-import { verifyMember } from '../../../store/backup/verify';
+import { memberDirectories } from '../../../setup/data-dir/member-directories';
+import { readStoppedMember } from '../../../backup/offline/open-member';
+import { dataPaths, readClusterFile } from '../../../setup/data-dir/data-directory';
+import { hasHadLog } from '../../../setup/data-dir/lost-data';
+import type { OfflineMember } from '../../../backup/state/offline-member';
+import { verifyMember } from '../../../backup/state/verify';
 import { print, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 import { warningLogger } from '../../output/warning-logger';

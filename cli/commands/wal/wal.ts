@@ -7,7 +7,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { RealDisk } from '../../../base/node';
 import { inspectLog, type LogReport, type RepairResult, type SegmentReport } from '../../../raft';
-import { repairMemberWal } from '../../../runtime/admin/repair-wal';
+import { repairMemberWal } from '../../../admin/repair-wal';
 import { warningLogger } from '../../output/warning-logger';
 import { print } from '../../output/print';
 

@@ -10,7 +10,7 @@ import {
 import { isTypoOf, nearestName } from '../../../base/arguments/typos';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError, describeFailure } from '../../../base/failure';
-import type { FORGET_SETTINGS } from '../../../runtime/cluster-settings';
+import type { FORGET_SETTINGS } from '../../../setup/settings/cluster-settings';
 import {
   invalidSettings,
   readStoredSettings,
@@ -18,8 +18,8 @@ import {
   storeFlags,
   type RememberSettings,
   type StoredFlags,
-} from '../../../runtime/data-dir/settings-file';
-import { API_SETTINGS, FILE_SETTINGS } from '../../../runtime/settings';
+} from '../../../setup/data-dir/settings-file';
+import { API_SETTINGS, FILE_SETTINGS } from '../../../setup/settings/settings';
 import { isPartOfData, isRemembered } from './rules';
 import { fromStored, toStored } from './stored-values';
 

@@ -3,11 +3,11 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join, relative, resolve } from 'node:path';
 import { Command } from 'commander';
 import t, { type Test } from 'tap';
-import { apiFileSummary } from '../../../runtime/cluster/api-file-summary';
-import { planBackups } from '../../../runtime/cluster/backups/backup-plan';
-import type { ClusterOptions } from '../../../runtime/cluster/options';
-import { checkProcessOptions } from '../../../runtime/cluster/preparation';
-import { SETTINGS_FILE } from '../../../runtime/data-dir/settings-file';
+import { apiFileSummary } from '../../../supervisor/api-file-summary';
+import { planBackups } from '../../../backup/schedule/backup-plan';
+import type { ClusterOptions } from '../../../setup/settings/cluster-options';
+import { checkProcessOptions } from '../../../supervisor/preparation';
+import { SETTINGS_FILE } from '../../../setup/data-dir/settings-file';
 import { registerServe } from '../../commands/serve/command';
 import { registerUp } from '../../commands/up/command';
 import { planSettings } from './plan-settings';

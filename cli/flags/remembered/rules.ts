@@ -5,13 +5,13 @@ import {
   MACHINE_SETTINGS,
   SERVING_SETTINGS,
   UP_SETTINGS,
-} from '../../../runtime/cluster-settings';
-import { API_SETTINGS, FILE_SETTINGS, STORAGE_SETTINGS } from '../../../runtime/settings';
+} from '../../../setup/settings/cluster-settings';
+import { API_SETTINGS, FILE_SETTINGS, STORAGE_SETTINGS } from '../../../setup/settings/settings';
 import {
   DATA_SETTINGS,
   REPLICA_NETWORK_SETTINGS,
   SLOW_SETTINGS,
-} from '../../../runtime/store-settings';
+} from '../../../setup/settings/store-settings';
 
 const STORE: Settings = Object.fromEntries(
   Object.entries({ ...DATA_SETTINGS, ...SLOW_SETTINGS }).filter(([name]) => name !== 'holdFormat'),

@@ -16,7 +16,7 @@ import t from 'tap';
 import { textOf } from '../../../apiserver/test-support/tls-client';
 import { createKvClient } from '../../../store/wire';
 import { systemRandom, RealClock } from '../../../base/node';
-import { openStoreAccess } from '../../../runtime/client/store-access';
+import { openStoreAccess } from '../../../setup/connect/store-access';
 import { keelson, ProcessCluster } from '../../launch/process-cluster';
 
 t.setTimeout(240_000);

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { freePorts } from '../../../base/test-support/free-ports';
 import { createSigningKey } from '../../../base/node';
-import { AS_ROOT, relayAsStranger } from '../../../base/node/same-user/test-support';
+import { AS_ROOT, relayAsStranger } from '../../../base/node/network/same-user/test-support';
 import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { writeAssets } from '../../../testing/envtest/assets';
 import { runKeelson } from '../../fault-injection/harness/command';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { dataPaths, requireClusterFile } from '../../../runtime/data-dir/data-directory';
+import { dataPaths, requireClusterFile } from '../../../setup/data-dir/data-directory';
 import { connectStore } from '../../../runtime/store-entry';
 import { startCluster, startKeelson, type Cluster, type ClusterOptions } from '../../../testing';
 import { findHelm, newestKubectl, run } from '../../launch/kubectl';

@@ -7,8 +7,8 @@ import { fromUtf8, keyAfter, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { RealClock, systemRandom } from '../../../base/node';
 import type { Random } from '../../../base/ports/random';
-import { openStoreAccess } from '../../../runtime/client/store-access';
-import type { StoreOptions } from '../../../runtime/options';
+import { openStoreAccess } from '../../../setup/connect/store-access';
+import type { StoreOptions } from '../../../setup/settings/options';
 import { isStoreError, type KeyRange, type KeyValue, type Revision } from '../../../store';
 import { createKvClient, type KvClient } from '../../../store/wire';
 import type {

@@ -8,7 +8,7 @@ import { connect } from 'node:tls';
 import t, { type Test } from 'tap';
 import { freePorts } from '../../../base/test-support/free-ports';
 import { isLongRun } from '../../../base/test-support/run-size';
-import { dataPaths, requireClusterFile } from '../../../runtime/data-dir/data-directory';
+import { dataPaths, requireClusterFile } from '../../../setup/data-dir/data-directory';
 import { ManualHosts } from './manual-hosts';
 import { eventually } from '../../launch/process-cluster';
 

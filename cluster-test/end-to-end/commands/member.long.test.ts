@@ -7,7 +7,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { SeededRandom } from '../../../base/ports/random';
-import type { MemberRow } from '../../../runtime/admin/member-rows';
+import type { MemberRow } from '../../../admin/member-rows';
 import { judgeRevisionOrder } from '../../fault-injection/check';
 import { KvLoad } from './kv-load';
 import { eventually, isAlive, keelson, ProcessCluster } from '../../launch/process-cluster';

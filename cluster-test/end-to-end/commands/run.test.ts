@@ -43,7 +43,7 @@ const script = (line: string, ...flags: string[]) => [
 
 /** A request as a user without roles. */
 const DENIED = `${process.execPath} -e '
-  const { findControlTarget } = require("${builtPath('runtime/client/control/target.ts')}");
+  const { findControlTarget } = require("${builtPath('admin/api/target.ts')}");
   const { url, tls } = findControlTarget({ kubeconfig: process.env.KUBECONFIG });
   const headers = { "impersonate-user": "dev" };
   https.get(url + "/api/v1/pods", { ...tls, headers, agent: false }, (response) => response.resume());'`;

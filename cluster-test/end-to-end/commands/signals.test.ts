@@ -64,7 +64,7 @@ t.test('a member whose file call hangs serves, and stops', async (t) => {
 t.test('a profiler keeps SIGPROF', (t) => {
   const cwd = t.testdir();
   const script = `
-    require(${JSON.stringify(builtPath('base/node/stray-signals.js'))}).ignoreStraySignals();
+    require(${JSON.stringify(builtPath('base/node/process/stray-signals.js'))}).ignoreStraySignals();
     (function busy() {
       const before = process.cpuUsage();
       while (process.cpuUsage(before).user < 100_000) for (let i = 0; i < 1e5; i++);

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { builtPath } from '../../../base/node/package-info';
 import { SeededRandom } from '../../../base/ports/random';
-import type { SnapshotSummary } from '../../../runtime/admin/snapshot';
+import type { SnapshotSummary } from '../../../backup/save/snapshot';
 import { KvLoad } from './kv-load';
 import { eventually, keelson, ProcessCluster } from '../../launch/process-cluster';
 

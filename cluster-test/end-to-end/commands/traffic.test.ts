@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { textOf } from '../../../apiserver/test-support/tls-client';
-import type { SupervisedProcess } from '../../../runtime/cluster/supervisor/supervisor';
+import type { SupervisedProcess } from '../../../setup/connect/up-file';
 import { eventually, ProcessCluster } from '../../launch/process-cluster';
 
 t.setTimeout(240_000);

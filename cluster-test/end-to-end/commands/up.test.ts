@@ -19,7 +19,7 @@ import { rootCertificates } from 'node:tls';
 import t from 'tap';
 import { WebhookServer } from '../../../apiserver/test-support/webhook-server';
 import { packageRoot } from '../../../base/node/package-info';
-import { droppedLoginWarnings } from '../../../runtime/cluster/login-warnings';
+import { droppedLoginWarnings } from '../../../supervisor/login-warnings';
 import { findKubectl, run } from '../../launch/kubectl';
 import {
   eventually,

@@ -57,7 +57,7 @@ t.test('the package has the command, the API tables and the licence, and no test
     'dist/bin/licenses.txt',
     'dist/testing/index.js',
     'dist/api/resources.json',
-    'dist/runtime/cluster/machines/keelson.service',
+    'dist/setup/machines/keelson.service',
     'dist/cluster-test/fault-injection/power/worker.js',
     'dist/cluster-test/fault-injection/harness/member-hook.js',
     'dist/testing/worker/entry.js',

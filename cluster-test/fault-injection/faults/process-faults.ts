@@ -1,5 +1,5 @@
 /** Processes that are killed, stopped, paused, or lose their supervisor. */
-import type { SupervisedChild } from '../../../runtime/cluster/supervisor/supervised-child';
+import type { SupervisedChild } from '../../../supervisor/children/supervised-child';
 import type { Fault, Ongoing, Scene } from './fault';
 import { described, followerOf, leaderOf, majorityOf, someOf } from './victims';
 

@@ -1,7 +1,7 @@
 /** Reads events from the log of a process. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { dataPaths } from '../../../runtime/data-dir/data-directory';
+import { dataPaths } from '../../../setup/data-dir/data-directory';
 import type { RunningCluster } from './running-cluster';
 
 type Logged = Pick<RunningCluster, 'dataDir'>;

@@ -1,6 +1,6 @@
 /** Lowers the limit on descriptors of a process that the harness starts. */
 import { openFilesLimit } from '../../../base/node';
-import type { ChildSpec } from '../../../runtime/cluster/supervisor/child-process';
+import type { ChildSpec } from '../../../supervisor/children/child-process';
 
 type Command = Pick<ChildSpec, 'execPath' | 'args'>;
 

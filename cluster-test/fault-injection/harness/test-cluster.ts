@@ -9,23 +9,23 @@ import { reserveAddress } from '../../../base/test-support/free-ports';
 import { RealClock, systemRandom } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
 import { delay } from '../../../base/ports/clock';
-import type { Cluster } from '../../../runtime/cluster/cluster';
-import { apiServerNames, apiUrl, LOCAL_DEFAULTS } from '../../../runtime/cluster/options';
-import { prepareCluster } from '../../../runtime/cluster/start-cluster';
-import { dataPaths, makePrivateDirectory } from '../../../runtime/data-dir/data-directory';
+import type { Cluster } from '../../../supervisor/cluster';
+import { apiServerNames, apiUrl, LOCAL_DEFAULTS } from '../../../setup/settings/cluster-options';
+import { prepareCluster } from '../../../supervisor/start-cluster';
+import { dataPaths, makePrivateDirectory } from '../../../setup/data-dir/data-directory';
 import { Guard } from '../../../testing/faults/guard';
 import { routedNodeArgs, Routes } from '../../../testing/faults/routes';
-import type { NamedMember } from '../../../runtime/options';
-import { pkiPaths, readPem } from '../../../runtime/pki/pki';
+import type { NamedMember } from '../../../setup/settings/options';
+import { pkiPaths, readPem } from '../../../setup/pki/pki';
 import type { PROFILES } from '../../../runtime/replica/start-replica';
-import { openStoreAccess, type StoreAccess } from '../../../runtime/client/store-access';
+import { openStoreAccess, type StoreAccess } from '../../../setup/connect/store-access';
 import type {
   ChildEnd,
   ChildEvents,
   ChildSpec,
   RunningChild,
-} from '../../../runtime/cluster/supervisor/child-process';
-import type { SupervisedChild } from '../../../runtime/cluster/supervisor/supervised-child';
+} from '../../../supervisor/children/child-process';
+import type { SupervisedChild } from '../../../supervisor/children/supervised-child';
 import type { StoreTuning } from '../../../store/tuning';
 import { createKvClient, type AbortableKvClient } from '../../../store/wire';
 import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';

@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Agent } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
-import { linesOf, sendRequest } from '../../../base/node/http-request';
+import { linesOf, sendRequest } from '../../../base/node/network/http-request';
 import type { Random } from '../../../base/ports/random';
 import type { RunningCluster } from '../harness/running-cluster';
 import { SILENCE } from '../history/record';

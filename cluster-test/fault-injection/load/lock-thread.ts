@@ -2,7 +2,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { RealClock, systemRandom } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
-import { openStoreAccess } from '../../../runtime/client/store-access';
+import { openStoreAccess } from '../../../setup/connect/store-access';
 import { createKvClient } from '../../../store/wire';
 import type { HistoryRecord } from '../history/record';
 import { lockWorkers } from './lock-workers';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { RealClock, systemRandom } from '../../../base/node';
 import { builtPath, packageRoot } from '../../../base/node/package-info';
 import type { Network } from '../../../base/ports/network';
-import { openStoreAccess } from '../../../runtime/client/store-access';
+import { openStoreAccess } from '../../../setup/connect/store-access';
 import { StoreClient } from '../../../store/client';
 import { createKvClient } from '../../../store/wire';
 import { etcdConnection, storeConnection, workerConnection, type Connection } from './connections';

@@ -1,7 +1,7 @@
 /** What a seed such as `admin.17` draws before it starts: the settings of two clusters. */
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import { shownToken } from '../../../runtime/etcd/member/empty-start';
-import { DEFAULT_TOKEN, etcdIdentityOf } from '../../../runtime/etcd/member/identity';
+import { DEFAULT_TOKEN, etcdIdentityOf } from '../../../setup/data-dir/etcd/identity';
 import type { MemberAddress } from '../../../store/membership';
 
 /** The flags of `keelson etcd` that all members of a cluster share, and the IDs that follow. */

@@ -6,7 +6,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
 import type { SimProcess } from '../../../base/test-support/simulator';
 import { createLog } from '../../../raft';
-import { planRestore, restoreState, type StreamedSnapshot } from '../../../store/backup/restore';
+import { planRestore, restoreState, type StreamedSnapshot } from '../../../backup/state/restore';
 import { newMemberId } from '../../../store/member-id';
 import type { MemberAddress } from '../../../store/membership';
 import { markProvisional } from '../../../store/replica';

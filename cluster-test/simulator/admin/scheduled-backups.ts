@@ -1,9 +1,9 @@
 /** A member's scheduled backups, without their files. The product decides which are deleted. */
 import { isDeepStrictEqual } from 'node:util';
 import { delay } from '../../../base/ports/clock';
-import { backupScheduleOf, chooseBackups } from '../../../runtime/cluster/backups/options';
-import type { BackupOptions, BackupSchedule } from '../../../runtime/cluster/backups/options';
-import { displacedBy } from '../../../runtime/cluster/backups/own-backups';
+import { backupScheduleOf, chooseBackups } from '../../../setup/settings/backup-options';
+import type { BackupOptions, BackupSchedule } from '../../../setup/settings/backup-options';
+import { displacedBy } from '../../../backup/read/own-backups';
 import { isStoreError } from '../../../store/errors';
 import type { Replica } from '../../../store/replica';
 import { logMark } from '../../../store/replica/membership/log-mark';

@@ -2,7 +2,7 @@
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
 import { SimNetwork, Simulator, type SimProcess } from '../../../base/test-support/simulator';
-import type { JudgedBackup } from '../../../runtime/cluster/backups/own-backups';
+import type { JudgedBackup } from '../../../backup/read/own-backups';
 import type { MemberAddress } from '../../../store/membership';
 import type { Replica } from '../../../store/replica';
 import { Complaints, digestOf } from '../../fault-injection/check/complaints';

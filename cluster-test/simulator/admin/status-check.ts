@@ -1,5 +1,5 @@
 /** Checks that two foundings, or two clusters, never both pass for the cluster in silence. */
-import { foundingConflicts, isServed } from '../../../runtime/admin/status';
+import { foundingConflicts, isServed } from '../../../admin/status';
 import { createKvClient } from '../../../store/wire';
 import type { ProcessView, Site } from './site';
 

@@ -1,7 +1,7 @@
 /** A member's directory, which the administrator may mount anywhere, and never deletes. */
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import type { SimProcess, Simulator } from '../../../base/test-support/simulator';
-import type { BackupChoice } from '../../../runtime/cluster/backups/options';
+import type { BackupChoice } from '../../../setup/settings/backup-options';
 import { MemoryEngineSet } from '../../../store/engine';
 import type { MemberInfo } from '../../../store/membership';
 import type { ReplicaConfig } from '../../../store/replica';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import type { Test } from 'tap';
 import { packageRoot } from '../../../base/node/package-info';
-import { stopCluster } from '../../../runtime/cluster/stop-cluster';
+import { stopCluster } from '../../../supervisor/stop-cluster';
 import { programsLayer, savedEntries, tarOf } from '../../../testing/images/archive/test-support';
 import { findHelm, findKubectl, newestKubectl, run } from '../../launch/kubectl';
 import { KEELSON } from '../../launch/process-cluster';

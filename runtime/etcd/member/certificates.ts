@@ -4,8 +4,8 @@ import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { certificateIssuer } from '../../../base/node';
-import { makePrivateDirectory, writePrivateFile } from '../../data-dir/data-directory';
-import { readTlsFiles, USAGE_OIDS, validateTls } from '../../pki/tls-files';
+import { makePrivateDirectory, writePrivateFile } from '../../../setup/data-dir/data-directory';
+import { readTlsFiles, USAGE_OIDS, validateTls } from '../../../setup/pki/tls-files';
 import { tlsSourcesOf } from '../../replica/port-tls';
 import {
   servedPeerTls,
@@ -13,7 +13,7 @@ import {
   type PortTls,
   type ReplicaPorts,
 } from '../../replica/ports';
-import { etcdPaths, type BootstrapFlags } from './identity';
+import { etcdPaths, type BootstrapFlags } from '../../../setup/data-dir/etcd/identity';
 
 const ORGANIZATION = '2.5.4.10';
 

@@ -5,8 +5,8 @@ import { hasCode } from '../../../base/error';
 import { systemCode } from '../../../base/node';
 import type { Logger } from '../../../base/ports/logger';
 import { storeError } from '../../../store';
-import { writePrivateFile } from '../../data-dir/data-directory';
-import { updateMemberFile, type MemberFile } from '../../data-dir/member-file';
+import { writePrivateFile } from '../../../setup/data-dir/data-directory';
+import { updateMemberFile, type MemberFile } from '../../../setup/data-dir/member-file';
 import type { ReplicaTuning } from '../../replica/start-replica';
 
 const MARKER = 'removed';

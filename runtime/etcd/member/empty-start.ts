@@ -2,17 +2,26 @@
 import { assert } from '../../../base/assert';
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
-import type { HeldDirectory } from '../../../base/node/held-directory';
+import type { HeldDirectory } from '../../../base/node/disk/held-directory';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import { redialMsOf } from '../../../raft/service';
 import { tokenDigest, type FirstIdentity } from '../../../store/replica';
-import { ETCD_STEPS, hasHadLog } from '../../data-dir/lost-data';
-import { readMemberFile, writeMemberFile, type MemberFile } from '../../data-dir/member-file';
+import { ETCD_STEPS, hasHadLog } from '../../../setup/data-dir/lost-data';
+import {
+  readMemberFile,
+  writeMemberFile,
+  type MemberFile,
+} from '../../../setup/data-dir/member-file';
 import { startEmpty, type EmptyStartOptions } from '../../replica/start-empty';
 import type { EmptyStartPorts } from '../../replica/start-empty';
 import { joinLoginOf } from '../../replica/join-login';
-import { clusterIdOf, DEFAULT_TOKEN, type BootstrapFlags, type EtcdIdentity } from './identity';
-import { hasNotice } from './retire-etcd';
+import {
+  clusterIdOf,
+  DEFAULT_TOKEN,
+  type BootstrapFlags,
+  type EtcdIdentity,
+} from '../../../setup/data-dir/etcd/identity';
+import { hasNotice } from '../../../setup/data-dir/etcd/retire-etcd';
 
 const REMEDIES: Omit<EmptyStartOptions['remedies'], 'replace'> = {
   add: 'Run etcdctl member add first.',

@@ -1,10 +1,10 @@
 /** Decides who a member is: from its directory if that has data, else from its settings. */
 import { CommandError } from '../../../base/failure';
-import { ConnectionLimit } from '../../../base/node/connection-limit';
-import { HeldDirectory } from '../../../base/node/held-directory';
+import { ConnectionLimit } from '../../../base/node/network/connection-limit';
+import { HeldDirectory } from '../../../base/node/disk/held-directory';
 import type { Network } from '../../../base/ports/network';
-import { hasRun, withStoppedMember } from '../../admin/offline-member';
-import { holdDirectory } from '../../data-dir/data-directory';
+import { hasRun, withStoppedMember } from '../../../backup/offline/open-member';
+import { holdDirectory } from '../../../setup/data-dir/data-directory';
 import {
   describeCorruptFile,
   lacksData,
@@ -12,15 +12,15 @@ import {
   requireMemberFile,
   updateMemberFile,
   type MemberFile,
-} from '../../data-dir/member-file';
-import { CertificateReloader } from '../../pki/certificate-reloader';
+} from '../../../setup/data-dir/member-file';
+import { CertificateReloader } from '../../../setup/pki/certificate-reloader';
 import { tryMetricsPorts } from '../../replica/metrics-ports';
 import type { ReplicaPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
 import { WAITING_WEB, withMetricsPorts } from '../../replica/waiting-probes';
 import type { ServiceContext } from '../../service';
 import { identifyEmptyMember, type EmptyBootstrap } from './empty-start';
-import { etcdIdentityOf, etcdPaths } from './identity';
+import { etcdIdentityOf, etcdPaths } from '../../../setup/data-dir/etcd/identity';
 import {
   adoptRestoredCluster,
   finishReplacement,
@@ -28,7 +28,11 @@ import {
   listsSeveral,
   restoredAlone,
 } from './new-cluster';
-import { checkRelativeDirectory, rejectNewerData, rejectOtherData } from './other-data';
+import {
+  checkRelativeDirectory,
+  rejectNewerData,
+  rejectOtherData,
+} from '../../../setup/data-dir/etcd/other-data';
 
 /** The settings that count only at a member's first start, besides its directory. */
 export interface Bootstrap extends EmptyBootstrap {

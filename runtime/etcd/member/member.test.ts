@@ -3,10 +3,10 @@ import { resolve } from 'node:path';
 import t from 'tap';
 import { nullLogger } from '../../../base/ports/logger';
 import { storeError } from '../../../store';
-import { readMemberFile } from '../../data-dir/member-file';
+import { readMemberFile } from '../../../setup/data-dir/member-file';
 import { historyOf } from '../../replica/history';
 import { formerClustersOf, recordDismissal } from './dismissal';
-import { etcdIdentityOf, type BootstrapFlags } from './identity';
+import { etcdIdentityOf, type BootstrapFlags } from '../../../setup/data-dir/etcd/identity';
 
 const A = 'https://10.0.0.1:2380';
 const B = 'https://10.0.0.2:2380';

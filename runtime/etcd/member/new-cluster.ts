@@ -14,24 +14,29 @@ import { CommandError } from '../../../base/failure';
 import { moveSync } from '../../../base/files/durable';
 import type { HeldDirectory } from '../../../base/node';
 import type { RevisionSettings } from '../../../store/first-revision';
-import { loggedProgress } from '../../../store/backup/progress';
+import { loggedProgress } from '../../../backup/file/progress';
 import { urlsIn } from '../../../base/peer-address';
-import { planRestore } from '../../../store/backup/restore';
+import { planRestore } from '../../../backup/state/restore';
 import type { MemberAddress } from '../../../store/membership';
-import { withMemberSnapshot } from '../../admin/member-snapshot';
-import { hasRun, withStoppedMember } from '../../admin/offline-member';
-import { knownMember, writeMember } from '../../admin/restore';
-import { buildDirectory } from '../../data-dir/build-directory';
-import { dataPaths, readClusterFile, unusedPath } from '../../data-dir/data-directory';
+import { withMemberSnapshot } from '../../../backup/save/member-snapshot';
+import { hasRun, withStoppedMember } from '../../../backup/offline/open-member';
+import { knownMember, writeMember } from '../../../backup/restore/restore';
+import { buildDirectory } from '../../../setup/data-dir/build-directory';
+import { dataPaths, readClusterFile, unusedPath } from '../../../setup/data-dir/data-directory';
 import {
   lineageOf,
   requireMemberFile,
   writeMemberFile,
   type MemberFile,
-} from '../../data-dir/member-file';
-import { atOwnPath, withOwnDirectory } from '../../data-dir/own-directories';
+} from '../../../setup/data-dir/member-file';
+import { atOwnPath, withOwnDirectory } from '../../../setup/data-dir/own-directories';
 import type { ServiceContext } from '../../service';
-import { etcdIdentityOf, etcdPaths, replacedPath, type BootstrapFlags } from './identity';
+import {
+  etcdIdentityOf,
+  etcdPaths,
+  replacedPath,
+  type BootstrapFlags,
+} from '../../../setup/data-dir/etcd/identity';
 
 /** Replaces the member with the only member of a new cluster. */
 export async function forceNewCluster(

@@ -14,11 +14,11 @@ import {
   withLogin,
   type EndpointStatus,
 } from '../../../store/wire';
-import { mostRecent } from '../../admin/current-members';
-import { namedStatus } from '../../admin/named-status';
-import { ownStoreCheck } from '../../client/own-store';
-import { writePrivateFile } from '../../data-dir/data-directory';
-import { loadOnce } from '../../pki/certificate-reloader';
+import { mostRecent } from '../../../setup/connect/current-members';
+import { namedStatus } from '../../../setup/connect/named-status';
+import { ownStoreCheck } from '../../../setup/connect/own-store';
+import { writePrivateFile } from '../../../setup/data-dir/data-directory';
+import { loadOnce } from '../../../setup/pki/certificate-reloader';
 import type { ClientPorts, PeerPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
 import type { ServiceContext } from '../../service';

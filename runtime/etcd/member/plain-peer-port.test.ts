@@ -5,7 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { RealClock, realCredentials, systemRandom, WsNetwork } from '../../../base/node';
-import { relayAsStranger } from '../../../base/node/same-user/test-support';
+import { relayAsStranger } from '../../../base/node/network/same-user/test-support';
 import { nullLogger } from '../../../base/ports/logger';
 import { pollUntil } from '../../../base/test-support/wait';
 import { createKvClient, withLogin } from '../../../store/wire';

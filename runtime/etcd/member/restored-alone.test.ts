@@ -4,7 +4,7 @@ import t from 'tap';
 import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import { RAFT_PROFILES } from '../../../raft';
-import { restoreCluster, restoreMember } from '../../admin/restore';
+import { restoreCluster, restoreMember } from '../../../backup/restore/restore';
 import { planMembers } from '../../replica/test-support/real-members';
 import { startEtcdMember } from './start-member';
 

@@ -8,7 +8,7 @@ import { RAFT_PROFILES } from '../../../raft';
 import { encodeHello } from '../../../raft/transport/codec';
 import { CLOSE_CODES } from '../../../raft/transport/hello';
 import { HELLO_SCHEMA } from '../../../store/replica';
-import { requireMemberFile } from '../../data-dir/member-file';
+import { requireMemberFile } from '../../../setup/data-dir/member-file';
 import { planMembers } from '../../replica/test-support/real-members';
 import { connectStore } from '../../store-entry';
 import { startEtcdMember } from './start-member';

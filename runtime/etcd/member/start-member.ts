@@ -1,13 +1,13 @@
 /** Starts a replica from etcd's settings. */
 import { CommandError } from '../../../base/failure';
 import { realCredentials } from '../../../base/node';
-import { requireSync } from '../../../base/node/denial';
+import { requireSync } from '../../../base/node/disk/denial';
 import { markIn } from '../../../store/founding';
-import { planBackups, type BackupPlan } from '../../cluster/backups/backup-plan';
-import type { BackupOptions } from '../../cluster/backups/options';
-import type { RunningBackups } from '../../cluster/backups/start-backups';
-import { readMemberFile, updateMemberFile } from '../../data-dir/member-file';
-import type { DataOptions } from '../../options';
+import { planBackups, type BackupPlan } from '../../../backup/schedule/backup-plan';
+import type { BackupOptions } from '../../../setup/settings/backup-options';
+import type { RunningBackups } from '../../../backup/schedule/start-backups';
+import { readMemberFile, updateMemberFile } from '../../../setup/data-dir/member-file';
+import type { DataOptions } from '../../../setup/settings/options';
 import type { ReplicaPorts } from '../../replica/ports';
 import { startReplica, type ReplicaTuning, type RunningReplica } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
@@ -15,10 +15,10 @@ import { prepareCertificates, prepareCertificateUndo } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
 import { shownToken } from './empty-start';
 import { establishIdentity, type Bootstrap, type IdentifiedMember } from './establish-identity';
-import { DEFAULT_NAME, etcdPaths } from './identity';
+import { DEFAULT_NAME, etcdPaths } from '../../../setup/data-dir/etcd/identity';
 import { writePeerAccess, type PeerAccess } from './peer-access';
-import { enterService } from './promotion';
-import { hasNotice, retireEtcd, warnIfWiped } from './retire-etcd';
+import { enterService } from '../../replica/promotion';
+import { hasNotice, retireEtcd, warnIfWiped } from '../../../setup/data-dir/etcd/retire-etcd';
 import { enableAuthentication, withRootPassword } from './root-password';
 import { notifySystemd } from './systemd';
 
@@ -157,7 +157,7 @@ function maybeStartBackups(
 ): RunningBackups | undefined {
   if (plan.schedule === undefined) return undefined;
   const { startMemberBackups } =
-    require('../../cluster/backups/start-backups') as typeof import('../../cluster/backups/start-backups');
+    require('../../../backup/schedule/start-backups') as typeof import('../../../backup/schedule/start-backups');
   const { name = DEFAULT_NAME } = bootstrap;
   return startMemberBackups(
     { replica: service.replica, clusterId, name, dataDir: etcdPaths(bootstrap).dataDir },

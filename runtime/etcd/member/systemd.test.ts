@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { turnUntil } from '../../../base/test-support/wait';
-import { loggedProgress } from '../../../store/backup/progress';
+import { loggedProgress } from '../../../backup/file/progress';
 import { withExtendedTimeout } from './systemd';
 
 t.test('the timeout is extended only while the process works', async (t) => {

@@ -3,7 +3,7 @@
  * `systemd-notify`. systemd accepts the message of an unprivileged child process only with
  * `NotifyAccess=all`.
  */
-import { runToEnd } from '../../../base/node/child-process';
+import { runToEnd } from '../../../base/node/process/child-process';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 

@@ -21,7 +21,7 @@ import {
 import { nullLogger } from '../../../base/ports/logger';
 import { simulatedWorkloads } from '../../../workloads';
 import { readVersion, recordVersion } from '../../apiserver/stored-version';
-import { serviceAccountTokens } from '../../memory/start-memory-server';
+import { serviceAccountTokens } from './service-account-tokens';
 import { listen, type Endpoint, type EndpointOptions } from './listen';
 import { MEMORY_KVS } from './open-memory-store';
 import { readOptions, type CreateApiServerOptions } from './options';

@@ -2,8 +2,8 @@
 import { ApiHttpServer, type ApiServer, type ApiServerOptions } from '../../../apiserver';
 import { checkFields, PORT, STRING } from '../../../base/arguments/check-fields';
 import { ConnectionLimit, formatAddress, listenError, acceptWebSocket } from '../../../base/node';
-import { renderKubeconfig } from '../../data-dir/kubeconfig-text';
-import { createMemoryPki } from '../../memory/credentials';
+import { renderKubeconfig } from '../../../setup/data-dir/kubeconfig-text';
+import { createMemoryPki } from '../../../setup/pki/memory-credentials';
 
 /** Where to listen. */
 export interface EndpointOptions {

@@ -2,7 +2,7 @@
 import { RealClock, systemRandom } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import type { Kv } from '../../../store';
-import { MemoryStore } from '../../memory/memory-store';
+import { MemoryStore } from './memory-store';
 
 /** Tells `createApiServer` which stores are in memory, without adding to their interface. */
 export const MEMORY_KVS = new WeakSet<object>();

@@ -15,7 +15,7 @@ import {
 } from '../../../base/arguments/check-fields';
 import { offeredBy, rulesOf } from '../../../base/arguments/settings';
 import type { WorkloadOptions } from '../../../workloads';
-import { API_SETTINGS } from '../../settings';
+import { API_SETTINGS } from '../../../setup/settings/settings';
 
 export interface ApiServerOptions extends Omit<
   Parts,

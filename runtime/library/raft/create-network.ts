@@ -7,10 +7,10 @@ import {
   STRING,
   type Rule,
 } from '../../../base/arguments/check-fields';
-import { isLoopback, parseAddress } from '../../../base/node/address';
-import type { ConnectionLimit } from '../../../base/node/connection-limit';
-import type { TlsIdentity } from '../../../base/node/https-server';
-import { loadWsNetwork } from '../../../base/node/load-ws-network';
+import { isLoopback, parseAddress } from '../../../base/node/network/address';
+import type { ConnectionLimit } from '../../../base/node/network/connection-limit';
+import type { TlsIdentity } from '../../../base/node/network/https-server';
+import { loadWsNetwork } from '../../../base/node/network/load-ws-network';
 import type { Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 

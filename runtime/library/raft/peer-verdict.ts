@@ -7,12 +7,12 @@
  * or an old copy. The verdict is saved, because the peers may be down at the next start.
  */
 import { join } from 'node:path';
-import type { HeldDirectory } from '../../../base/node/held-directory';
+import type { HeldDirectory } from '../../../base/node/disk/held-directory';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { describeThrown } from '../../../base/thrown';
 import { raftError, type RaftSettings } from '../../../raft';
 import { redialMsOf } from '../../../raft/service';
-import { readOptionalFile, writePrivateFile } from '../../data-dir/data-directory';
+import { readOptionalFile, writePrivateFile } from '../../../setup/data-dir/data-directory';
 import type { WatchedNetwork } from './watched-network';
 
 /** In the member's directory. It holds the message of the error. */

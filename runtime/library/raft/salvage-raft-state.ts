@@ -2,11 +2,11 @@
 import { resolve } from 'node:path';
 import { checkFields } from '../../../base/arguments/check-fields';
 import { RealClock, RealDisk } from '../../../base/node';
-import { throwExplained } from '../../../base/node/denial';
-import { libraryLogger } from '../../../base/node/library-logger';
+import { throwExplained } from '../../../base/node/disk/denial';
+import { libraryLogger } from '../../../base/node/log/library-logger';
 import { raftError, toMemberId } from '../../../raft';
 import { salvageState, type RaftStateMachine, type SalvagedState } from '../../../raft/embedded';
-import { memberIdOf } from '../../data-dir/data-directory';
+import { memberIdOf } from '../../../setup/data-dir/data-directory';
 import { adaptLogger } from './adapt-logger';
 import { MEMBER_RULES, type RaftLogger } from './options';
 import { takeDirectory } from './take-directory';

@@ -9,11 +9,11 @@ import t, { type Test } from 'tap';
 import { WebSocket } from 'ws';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { createAuthority, issueCertificate } from '../../../base/node';
-import { AS_ROOT, relayAsStranger } from '../../../base/node/same-user/test-support';
+import { AS_ROOT, relayAsStranger } from '../../../base/node/network/same-user/test-support';
 import { nullLogger } from '../../../base/ports/logger';
 import { RELEASE_NUMBER } from '../../../base/releases';
 import { encodeHello, PROTOCOL_VERSIONS } from '../../../raft/transport/codec';
-import { memberIdOf } from '../../data-dir/data-directory';
+import { memberIdOf } from '../../../setup/data-dir/data-directory';
 import {
   createNetwork,
   startRaftNode,

@@ -15,8 +15,8 @@ import {
   systemRandom,
   type HeldDirectory,
 } from '../../../base/node';
-import { explainDenial, requireSync, throwExplained } from '../../../base/node/denial';
-import { libraryLogger } from '../../../base/node/library-logger';
+import { explainDenial, requireSync, throwExplained } from '../../../base/node/disk/denial';
+import { libraryLogger } from '../../../base/node/log/library-logger';
 import { RAFT_LIMITS, RAFT_PROFILES, toMemberId, type MemberId } from '../../../raft';
 import {
   EmbeddedMember,
@@ -25,8 +25,8 @@ import {
   type ProposeOptions,
   type RaftMember,
 } from '../../../raft/embedded';
-import { memberIdOf } from '../../data-dir/data-directory';
-import { prepareUndo } from '../../data-dir/undo-first-start';
+import { memberIdOf } from '../../../setup/data-dir/data-directory';
+import { prepareUndo } from '../../../setup/data-dir/undo-first-start';
 import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
 import { withLibraryCode } from './directory-error';

@@ -7,12 +7,12 @@ import {
   type Rule,
 } from '../../../base/arguments/check-fields';
 import { parseAddress, RealClock, systemRandom } from '../../../base/node';
-import { explainDenial } from '../../../base/node/denial';
+import { explainDenial } from '../../../base/node/disk/denial';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
-import { libraryLogger } from '../../../base/node/library-logger';
+import { libraryLogger } from '../../../base/node/log/library-logger';
 import { StoreClient } from '../../../store/client';
 import { createKvClient } from '../../../store/wire';
-import { openStoreAccess, type StoreAccess } from '../../client/store-access';
+import { openStoreAccess, type StoreAccess } from '../../../setup/connect/store-access';
 
 /**
  * Where the store is: either the `dataDir` of a local cluster, or `endpoints` with the file `ca`,

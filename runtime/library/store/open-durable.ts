@@ -2,7 +2,7 @@
  * The forms of `openStore` with a directory. The build replaces this module with a bundle, because
  * loading its hundreds of files would take most of a short program's time.
  */
-import { throwExplained } from '../../../base/node/denial';
+import { throwExplained } from '../../../base/node/disk/denial';
 import type * as Member from './member/open-member';
 import type * as Restore from './restore/restore-member';
 import type { DurableOptions } from './open-options';

@@ -5,8 +5,8 @@
  */
 import { checkFields } from '../../../base/arguments/check-fields';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
-import { libraryLogger } from '../../../base/node/library-logger';
-import { acceptPort, dialPort } from '../../../base/node/port-link';
+import { libraryLogger } from '../../../base/node/log/library-logger';
+import { acceptPort, dialPort } from '../../../base/node/network/port-link';
 import { RealClock } from '../../../base/node/real-clock';
 import { nullLogger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';

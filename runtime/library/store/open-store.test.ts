@@ -11,7 +11,7 @@ import { builtPath, packageRoot } from '../../../base/node/package-info';
 import { nullLogger } from '../../../base/ports/logger';
 import { storeError } from '../../../store/errors';
 import { kvConformance } from '../../../store/kv-conformance';
-import { checkMemberFile, requireMemberFile } from '../../data-dir/member-file';
+import { checkMemberFile, requireMemberFile } from '../../../setup/data-dir/member-file';
 import {
   connectStore,
   isStoreError,

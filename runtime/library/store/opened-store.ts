@@ -1,6 +1,6 @@
 /** The client of a store that runs in this process, which it owns. */
 import { checkArgument, checkFields, SIGNAL, STRING } from '../../../base/arguments/check-fields';
-import { explainDenial, throwExplained } from '../../../base/node/denial';
+import { explainDenial, throwExplained } from '../../../base/node/disk/denial';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
@@ -15,7 +15,7 @@ import {
   type RequestOptions,
 } from '../../../store/client';
 import type { AbortableKvClient } from '../../../store/wire';
-import type * as Save from '../../admin/library-snapshot';
+import type * as Save from '../../../backup/save/library-snapshot';
 
 /** Without a quorum no lease can be revoked, and `close` must not wait for one. */
 const REVOKE_MS = 2_000;
@@ -99,7 +99,7 @@ export class OpenedStore extends StoreClient {
     checkFields('saveSnapshot', options, { signal: SIGNAL });
     // Unlike the download, a read waits for a host or a leader, and fails if the store is closed.
     await this.currentRevision(options);
-    const { saveSnapshot } = require('../../admin/library-snapshot') as typeof Save;
+    const { saveSnapshot } = require('../../../backup/save/library-snapshot') as typeof Save;
     return saveSnapshot(path, this.#running, options.signal).catch(throwExplained);
   }
 

@@ -13,7 +13,7 @@ import {
 } from '../../../base/node';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { EtcdCaller } from '../../../store/test-support/etcd-member';
-import type { NamedMember } from '../../options';
+import type { NamedMember } from '../../../setup/settings/options';
 import { startReplica, type RunningReplica, type StartReplicaOptions } from '../start-replica';
 
 /** The ID of every test cluster. */

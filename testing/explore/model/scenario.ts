@@ -1,6 +1,6 @@
 /** A scenario as it was read from its file. docs/kubernetes/explore.md describes the format. */
 import type { JsonObject } from '../../../apiserver/machinery/object';
-import type { Manifest } from '../../../runtime/memory/manifests/manifest';
+import type { Manifest } from '../../manifests/manifest';
 import type { PodRuleSpec } from '../../../workloads';
 
 /** One object, with its resource as a user types it. */

@@ -4,7 +4,7 @@ import { ConfigField } from '../../../apiserver/machinery/config-field';
 import { isJsonArray, isJsonObject } from '../../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../../apiserver/machinery/object';
 import { isApiError } from '../../../apiserver/machinery/status';
-import type { Manifest } from '../../../runtime/memory/manifests/manifest';
+import type { Manifest } from '../../manifests/manifest';
 import { parsePodRule } from '../../../workloads/rules';
 import { plainPath } from '../model/fields';
 import type { Step, StepAction, StepTarget, WaitCondition } from '../model/scenario';

@@ -4,8 +4,8 @@ import { ConfigError, type ConfigField } from '../../../apiserver/machinery/conf
 import { isJsonArray, isJsonObject } from '../../../apiserver/machinery/json';
 import { parseDurationMs } from '../../../base/encoding/go-duration';
 import { CommandError } from '../../../base/failure';
-import type { Locate, Manifest } from '../../../runtime/memory/manifests/manifest';
-import { readManifests } from '../../../runtime/memory/manifests/read-manifests';
+import type { Locate, Manifest } from '../../manifests/manifest';
+import { readManifests } from '../../manifests/read-manifests';
 import type { Kinds } from './kinds';
 
 /** Where a scenario came from. */

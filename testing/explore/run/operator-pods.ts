@@ -2,10 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { ProcessControl, ProcessFilter } from '../../../apiserver/workloads';
 import { fromUtf8 } from '../../../base/encoding/bytes';
-import type {
-  MemoryServer,
-  MemoryServerOptions,
-} from '../../../runtime/memory/start-memory-server';
+import type { MemoryServer, MemoryServerOptions } from '../../memory/start-memory-server';
 import type { PodSandbox } from '../../../workloads/pod-runtime';
 import type { Images } from '../../images/images';
 

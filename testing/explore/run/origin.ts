@@ -6,9 +6,9 @@ import {
   createMemoryPki,
   issueUserCertificate,
   type MemoryPki,
-} from '../../../runtime/memory/credentials';
-import { withLocalWebhooks } from '../../../runtime/memory/manifests/local-webhooks';
-import { startMemoryServer, type MemoryServer } from '../../../runtime/memory/start-memory-server';
+} from '../../../setup/pki/memory-credentials';
+import { withLocalWebhooks } from '../../manifests/local-webhooks';
+import { startMemoryServer, type MemoryServer } from '../../memory/start-memory-server';
 import type { ServiceContext } from '../../../runtime/service';
 import { loadImages, type Images } from '../../images/images';
 import { webhookServing } from '../../worker/webhook-serving';

@@ -2,8 +2,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CertifiedKey, HostPort } from '../../../base/node';
-import { withLocalWebhooks } from '../../../runtime/memory/manifests/local-webhooks';
-import type { Manifest } from '../../../runtime/memory/manifests/manifest';
+import { withLocalWebhooks } from '../../manifests/local-webhooks';
+import type { Manifest } from '../../manifests/manifest';
 import { freePort, webhookServing } from '../../worker/webhook-serving';
 import type { Scenario } from '../model/scenario';
 

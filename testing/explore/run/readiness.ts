@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { whenAborted } from '../../../base/async/abortable';
 import { childSignal } from '../../../base/async/child-signal';
-import { sendRequest } from '../../../base/node/http-request';
+import { sendRequest } from '../../../base/node/network/http-request';
 import type { Readiness } from '../model/scenario';
 import { describeExit } from './process';
 import { startScript, type ScriptOptions } from './script';

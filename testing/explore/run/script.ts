@@ -1,5 +1,5 @@
 /** Starts the shell scripts of a scenario: `run` steps and `ready`. */
-import { DATA_DIR_VARIABLE, STEP_VARIABLE } from '../../../runtime/cluster-settings';
+import { DATA_DIR_VARIABLE, STEP_VARIABLE } from '../../../setup/settings/cluster-settings';
 import { Process, type ProcessOptions } from './process';
 import type { Testbed } from './testbed';
 

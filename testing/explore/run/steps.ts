@@ -2,13 +2,9 @@
 import { dirname } from 'node:path';
 import { textAt } from '../../../apiserver/machinery/fields';
 import { CommandError } from '../../../base/failure';
-import type { Manifest } from '../../../runtime/memory/manifests/manifest';
-import { ApiStatusError } from '../../../runtime/client/objects/object-client';
-import {
-  targetOf,
-  type AnyObject,
-  type ObjectTarget,
-} from '../../../runtime/client/objects/object-target';
+import type { Manifest } from '../../manifests/manifest';
+import { ApiStatusError } from '../../client/object-client';
+import { targetOf, type AnyObject, type ObjectTarget } from '../../client/object-target';
 import type { Step, StepTarget } from '../model/scenario';
 import { whyUnmet } from '../model/waits';
 import { describeExit, type Process } from './process';

@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { Agent } from 'node:https';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
-import { sendRequest } from '../../../base/node/http-request';
+import { sendRequest } from '../../../base/node/network/http-request';
 
 /** The fields that the test operator uses. */
 export interface Item {

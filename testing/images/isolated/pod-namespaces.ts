@@ -9,7 +9,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { json, text } from 'node:stream/consumers';
-import { runToEnd, spawn } from '../../../base/node/child-process';
+import { runToEnd, spawn } from '../../../base/node/process/child-process';
 import type { PodIdentity } from '../../../workloads';
 import { familyOf, listProcesses } from '../../command/process-table';
 import { sendSignal } from '../../command/process-tree';

@@ -1,6 +1,6 @@
 /** A process that keeps a network namespace open. It exits when its pipes to the server close. */
 import type { ChildProcess } from 'node:child_process';
-import { spawn } from '../../../base/node/child-process';
+import { spawn } from '../../../base/node/process/child-process';
 import { sendSignal } from '../../command/process-tree';
 import type { Programs } from './programs';
 

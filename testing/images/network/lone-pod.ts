@@ -1,6 +1,6 @@
 /** Without the cluster's network, a Pod has a loopback interface and the API server. */
 import { isIPv4, type AddressInfo, type Socket } from 'node:net';
-import { SERVICE_NAMES } from '../../../runtime/pki/profiles';
+import { SERVICE_NAMES } from '../../../setup/pki/profiles';
 import type { PodLink } from './pod-link';
 import { POD_SYSCTLS, type Programs } from './programs';
 import { Connections, LOOPBACK, SocketMaker } from './socket-maker';

@@ -1,6 +1,6 @@
 /** The system's programs that build networks. */
 import { delimiter } from 'node:path';
-import { runToEnd } from '../../../base/node/child-process';
+import { runToEnd } from '../../../base/node/process/child-process';
 import type { Caller } from '../environment';
 import { findOnPath } from '../mappings';
 

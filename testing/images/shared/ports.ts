@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
-import { runLsof } from '../../../base/node/same-user/lsof-table';
+import { runLsof } from '../../../base/node/network/same-user/lsof-table';
 
 /** On macOS, a listener on one of these does not conflict with a listener on another. */
 const HOSTS = ['127.0.0.1', '0.0.0.0', '::1', '::'];

@@ -2,7 +2,7 @@
 import { RealClock, systemRandom } from '../../../../base/node';
 import { nullLogger } from '../../../../base/ports/logger';
 import { startEtcdCluster, type EtcdProcess } from '../../../../cluster-test/launch/etcd-process';
-import { openEtcd } from '../../../../runtime/etcd/client';
+import { openEtcd } from '../../../../setup/connect/etcd-client';
 import { Lock } from '../../../../store/etcd/proto';
 import { EtcdClient } from '../../../clients/etcd-client';
 import { Cost } from '../costs';

@@ -7,7 +7,7 @@ import { nullLogger } from '../../../../base/ports/logger';
 import { openAuditLog } from '../../../../runtime/apiserver/audit-log';
 import { checkApiFiles, loadTokens } from '../../../../runtime/apiserver/check-options';
 import { followWebhookTarget } from '../../../../runtime/apiserver/webhook-kubeconfig';
-import { prepareCluster } from '../../../../runtime/cluster/start-cluster';
+import { prepareCluster } from '../../../../supervisor/start-cluster';
 import { configCases } from './cases';
 
 const OPTIONS: Record<string, string> = {

@@ -1,8 +1,7 @@
 /** The front-proxy certificate that both API servers present to a suite's server. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { FrontProxyPki } from '../../../../runtime/apiserver/front-proxy';
-import { createFrontProxyPki } from '../../../../runtime/memory/credentials';
+import { createFrontProxyPki, type FrontProxyPki } from '../../../../setup/pki/memory-credentials';
 
 let created: Promise<FrontProxyPki> | undefined;
 

@@ -7,8 +7,8 @@ import t, { type Test } from 'tap';
 import { builtPath } from '../../../../base/node/package-info';
 import { freePorts, reserveAddress } from '../../../../base/test-support/free-ports';
 import { pollUntil } from '../../../../base/test-support/wait';
-import { initCluster } from '../../../../runtime/cluster/machines/init';
-import { readUpFile } from '../../../../runtime/cluster/up-file';
+import { initCluster } from '../../../../setup/machines/init';
+import { readUpFile } from '../../../../setup/connect/up-file';
 import { newDirectory, Volume } from './volumes';
 
 /** Resolves once the command has printed `ready`. */

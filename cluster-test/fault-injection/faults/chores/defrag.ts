@@ -1,6 +1,6 @@
 /** A defrag on disks that may lack the room for it. It may be refused, but must not stop writes. */
 import { text } from 'node:stream/consumers';
-import { sendRequest } from '../../../../base/node/http-request';
+import { sendRequest } from '../../../../base/node/network/http-request';
 import { drawBetween } from '../../harness/draw-between';
 import { countLogged } from '../../harness/member-log';
 import { awaitMerges } from '../../harness/member-tables';

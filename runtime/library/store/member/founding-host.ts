@@ -2,8 +2,8 @@
  * Runs a founder's first start in the member's thread. The program's own may be blocked, and under
  * Node's permission model it cannot sync.
  */
-import type { HeldDirectory } from '../../../../base/node/held-directory';
-import { systemRandom } from '../../../../base/node/real-random';
+import type { HeldDirectory } from '../../../../base/node/disk/held-directory';
+import { systemRandom } from '../../../../base/node/crypto/real-random';
 import type { Clock } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
 import type { FirstStartWait } from '../../../../store/replica';

@@ -1,14 +1,14 @@
 /** Gives the empty directory of a member with peers its identity, before the start. */
 import { CommandError } from '../../../../base/failure';
 import { makeDirectory } from '../../../../base/files/durable';
-import { requireSync } from '../../../../base/node/denial';
-import { HeldDirectory } from '../../../../base/node/held-directory';
+import { requireSync } from '../../../../base/node/disk/denial';
+import { HeldDirectory } from '../../../../base/node/disk/held-directory';
 import { raftError } from '../../../../raft';
 import { redialMsOf } from '../../../../raft/service';
 import type { FirstIdentity } from '../../../../store/replica';
-import { memberIdOf } from '../../../data-dir/data-directory';
-import { LIBRARY_STEPS } from '../../../data-dir/lost-data';
-import { writeMemberFile } from '../../../data-dir/member-file';
+import { memberIdOf } from '../../../../setup/data-dir/data-directory';
+import { LIBRARY_STEPS } from '../../../../setup/data-dir/lost-data';
+import { writeMemberFile } from '../../../../setup/data-dir/member-file';
 import { startEmpty, type EmptyStartOptions } from '../../../replica/start-empty';
 import type { EmptyStartPorts } from '../../../replica/start-empty';
 import { writeKnownPeers } from '../../../replica/known-peers';

@@ -3,14 +3,14 @@ import type { MessagePort } from 'node:worker_threads';
 import { KeelsonError } from '../../../../base/error';
 import { CommandError } from '../../../../base/failure';
 import { makeDirectory, syncWithParents } from '../../../../base/files/durable';
-import { ConnectionLimit } from '../../../../base/node/connection-limit';
-import { HeldDirectory } from '../../../../base/node/held-directory';
-import { openFilesLimit } from '../../../../base/node/open-files-limit';
+import { ConnectionLimit } from '../../../../base/node/network/connection-limit';
+import { HeldDirectory } from '../../../../base/node/disk/held-directory';
+import { openFilesLimit } from '../../../../base/node/process/open-files-limit';
 import { RealClock } from '../../../../base/node/real-clock';
 import type { Disk } from '../../../../base/ports/disk';
-import { realCredentials } from '../../../../base/node/real-credentials';
-import { RealDisk } from '../../../../base/node/real-disk';
-import { systemRandom } from '../../../../base/node/real-random';
+import { realCredentials } from '../../../../base/node/crypto/real-credentials';
+import { RealDisk } from '../../../../base/node/disk/real-disk';
+import { systemRandom } from '../../../../base/node/crypto/real-random';
 import { ElapsedClock } from '../../../../base/node/elapsed-clock';
 import { delay } from '../../../../base/ports/clock';
 import type { Logger } from '../../../../base/ports/logger';
@@ -19,14 +19,14 @@ import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
 import type { FirstStartWait, Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
 import { embeddedBudget } from '../../../replica/buffer-sizes';
-import { hasHadLog, LIBRARY_STEPS, noteLogCreated } from '../../../data-dir/lost-data';
-import { rejectLostData } from '../../../data-dir/lost-data';
+import { hasHadLog, LIBRARY_STEPS, noteLogCreated } from '../../../../setup/data-dir/lost-data';
+import { rejectLostData } from '../../../../setup/data-dir/lost-data';
 import {
   checkMemberFile,
   lockMemberDirectory,
   checkMemberDirectory,
-} from '../../../data-dir/member-file';
-import { prepareUndo } from '../../../data-dir/undo-first-start';
+} from '../../../../setup/data-dir/member-file';
+import { prepareUndo } from '../../../../setup/data-dir/undo-first-start';
 import { openOnFullDisk } from '../../../replica/open-on-full-disk';
 import { probeLevel } from '../../../replica/probe-level';
 import { ClusterLog } from '../../../replica/cluster-log';

@@ -3,8 +3,8 @@
  * program, and of the processes that share its directory.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { loadWsNetwork } from '../../../../base/node/load-ws-network';
-import { acceptPort } from '../../../../base/node/port-link';
+import { loadWsNetwork } from '../../../../base/node/network/load-ws-network';
+import { acceptPort } from '../../../../base/node/network/port-link';
 import type {
   Acceptor,
   Link,

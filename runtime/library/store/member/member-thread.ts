@@ -2,7 +2,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { abortable, onAbort } from '../../../../base/async/abortable';
 import { KeelsonError } from '../../../../base/error';
-import { keepOwner } from '../../../../base/node/keep-owner';
+import { keepOwner } from '../../../../base/node/disk/keep-owner';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';
 import type { LogFields, Logger } from '../../../../base/ports/logger';

@@ -6,9 +6,9 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { abortable } from '../../../../base/async/abortable';
 import { RealClock } from '../../../../base/node/real-clock';
-import { systemRandom } from '../../../../base/node/real-random';
-import type { HeldDirectory } from '../../../../base/node/held-directory';
-import { libraryLogger } from '../../../../base/node/library-logger';
+import { systemRandom } from '../../../../base/node/crypto/real-random';
+import type { HeldDirectory } from '../../../../base/node/disk/held-directory';
+import { libraryLogger } from '../../../../base/node/log/library-logger';
 import type { Logger } from '../../../../base/ports/logger';
 import { redialMsOf } from '../../../../raft/service';
 import { isMeantToVote } from '../../../../store/member-id';
@@ -18,9 +18,9 @@ import {
   showsUnusedLog,
 } from '../../../../store/replica/first-start/first-start-files';
 import { createKvClient, withLogin, type KvClientOptions } from '../../../../store/wire';
-import { readOptionalFile } from '../../../data-dir/data-directory';
-import { hasHadLog } from '../../../data-dir/lost-data';
-import { lacksData } from '../../../data-dir/member-file';
+import { readOptionalFile } from '../../../../setup/data-dir/data-directory';
+import { hasHadLog } from '../../../../setup/data-dir/lost-data';
+import { lacksData } from '../../../../setup/data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { requireStartChoice, warnOfEmptyStart, type RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';

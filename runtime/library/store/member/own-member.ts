@@ -2,8 +2,8 @@
  * The program's way to its own member, which may not run yet. A founder waits for all the others
  * (S68), and `openStore` resolves meanwhile, because a program may await each before the next.
  */
-import { dialPort } from '../../../../base/node/port-link';
-import { unusableLink } from '../../../../base/node/unusable-link';
+import { dialPort } from '../../../../base/node/network/port-link';
+import { unusableLink } from '../../../../base/node/network/unusable-link';
 import type { Network } from '../../../../base/ports/network';
 import type { ReplicaConfig } from '../../../../store/replica';
 import { withLogin } from '../../../../store/wire';

@@ -11,7 +11,7 @@ import {
   STRING,
   type Rule,
 } from '../../../../base/arguments/check-fields';
-import { unusableLink } from '../../../../base/node/unusable-link';
+import { unusableLink } from '../../../../base/node/network/unusable-link';
 import type { Network } from '../../../../base/ports/network';
 import { heldFormatRefusal } from '../../../../base/releases';
 import {
@@ -22,9 +22,12 @@ import {
 } from '../../../../raft';
 import type { ReplicaConfig } from '../../../../store/replica';
 import { tokenDigest } from '../../../../store/replica/membership/log-mark';
-import { memberIdOf } from '../../../data-dir/data-directory';
-import { readMemberFile } from '../../../data-dir/member-file';
-import { findUnfinishedRestore, unfinishedRestoreText } from '../../../data-dir/unfinished-build';
+import { memberIdOf } from '../../../../setup/data-dir/data-directory';
+import { readMemberFile } from '../../../../setup/data-dir/member-file';
+import {
+  findUnfinishedRestore,
+  unfinishedRestoreText,
+} from '../../../../setup/data-dir/unfinished-build';
 import { readKnownPeers } from '../../../replica/known-peers';
 import {
   NAME,

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { CommandError } from '../../../../base/failure';
 import { raftError } from '../../../../raft';
 import { storeError } from '../../../../store';
-import type { RestorePlan } from '../../../../store/backup/restore';
-import { restoreInto, writeMember, type NewMember } from '../../../admin/restore';
-import { memberIdOf } from '../../../data-dir/data-directory';
-import { blocksNewMember } from '../../../data-dir/member-file';
+import type { RestorePlan } from '../../../../backup/state/restore';
+import { restoreInto, writeMember, type NewMember } from '../../../../backup/restore/restore';
+import { memberIdOf } from '../../../../setup/data-dir/data-directory';
+import { blocksNewMember } from '../../../../setup/data-dir/member-file';
 import type { RestoredStore } from './contract';
 import { failureOf, type Failure } from '../member/failure';
 

@@ -4,7 +4,7 @@ import { types } from 'node:util';
 import { checkArgument, checkFields, STRING } from '../../../../base/arguments/check-fields';
 import { onAbort } from '../../../../base/async/abortable';
 import { KeelsonError } from '../../../../base/error';
-import { libraryLogger } from '../../../../base/node/library-logger';
+import { libraryLogger } from '../../../../base/node/log/library-logger';
 import { RealClock } from '../../../../base/node/real-clock';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';

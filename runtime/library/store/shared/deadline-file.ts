@@ -15,7 +15,7 @@
  */
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import { spawnSync } from '../../../../base/node/child-process';
+import { spawnSync } from '../../../../base/node/process/child-process';
 import { syncDirectorySync } from '../../../../base/files/durable';
 import { systemCode } from '../../../../base/node/errors';
 import { SYSTEM_CLOCKS, UPTIME_STEP_MS } from '../../../../base/node/elapsed-clock';

@@ -10,10 +10,10 @@
  * The lock is taken in the program's thread, so that only the winner starts a member's thread.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { loadWsNetwork } from '../../../../base/node/load-ws-network';
-import { lockDirectory, UNKNOWN_HOLDER } from '../../../../base/node/directory-lock';
-import { dialPort } from '../../../../base/node/port-link';
-import { unusableLink } from '../../../../base/node/unusable-link';
+import { loadWsNetwork } from '../../../../base/node/network/load-ws-network';
+import { lockDirectory, UNKNOWN_HOLDER } from '../../../../base/node/disk/directory-lock';
+import { dialPort } from '../../../../base/node/network/port-link';
+import { unusableLink } from '../../../../base/node/network/unusable-link';
 import type { Clock } from '../../../../base/ports/clock';
 import type { DirectoryLock } from '../../../../base/ports/disk';
 import type { Logger } from '../../../../base/ports/logger';

@@ -1,9 +1,9 @@
 /** The form of `openStore` that any number of processes open at once. See docs/store/shared.md. */
 import { hasCode } from '../../../../base/error';
-import { maySync } from '../../../../base/node/denial';
+import { maySync } from '../../../../base/node/disk/denial';
 import { RealClock } from '../../../../base/node/real-clock';
-import { systemRandom } from '../../../../base/node/real-random';
-import { libraryLogger } from '../../../../base/node/library-logger';
+import { systemRandom } from '../../../../base/node/crypto/real-random';
+import { libraryLogger } from '../../../../base/node/log/library-logger';
 import { delay } from '../../../../base/ports/clock';
 import { storeError } from '../../../../store';
 import { createKvClient } from '../../../../store/wire';

@@ -7,12 +7,12 @@ import { existsSync, statfsSync, statSync } from 'node:fs';
 import { chmod, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectory } from '../../../../base/files/durable';
-import { HeldDirectory } from '../../../../base/node/held-directory';
-import { PATH_BYTES_MAX } from '../../../../base/node/unix-socket';
+import { HeldDirectory } from '../../../../base/node/disk/held-directory';
+import { PATH_BYTES_MAX } from '../../../../base/node/network/unix-socket';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
 import type { LeaseJournal } from '../../../../store/replica';
-import { checkMemberDirectory } from '../../../data-dir/member-file';
+import { checkMemberDirectory } from '../../../../setup/data-dir/member-file';
 import { DeadlineFile } from './deadline-file';
 
 const FOLDER = 'shared';

@@ -1,0 +1,49 @@
+/** Reads which members a backup has, without reading its keys. */
+import { isStoreError } from '../../store/errors';
+import { END_BYTES, isLegacySnapshot, membersAtEnd } from '../../store/legacy';
+import { decodeMember, NAMESPACE, type MemberRecord } from '../../store/mvcc';
+import { SnapshotStreamParser } from '../../store/state';
+import { readState, readStateEnd, type SnapshotFile } from './snapshot-file';
+
+/** The members of a file, as far as they are intact. */
+export async function readSnapshotMembers(file: SnapshotFile): Promise<readonly MemberRecord[]> {
+  if (!isLegacySnapshot(file.header)) return membersAtStart(readState(file));
+  return membersAtEnd(file.header, Buffer.from(await readStateEnd(file, END_BYTES)));
+}
+
+/** The members of a stream, in which one cannot seek. Other bytes may follow its state. */
+export async function streamedMembers(
+  header: Uint8Array,
+  pieces: AsyncIterable<Uint8Array>,
+): Promise<readonly MemberRecord[]> {
+  if (!isLegacySnapshot(header)) return membersAtStart(pieces);
+  let end = Buffer.alloc(0);
+  for await (const piece of pieces) end = Buffer.concat([end, piece]).subarray(-END_BYTES);
+  return membersAtEnd(header, end);
+}
+
+/** Leases, users and roles precede the members, and may fill any number of pieces. */
+async function membersAtStart(pieces: AsyncIterable<Uint8Array>): Promise<MemberRecord[]> {
+  const members: MemberRecord[] = [];
+  const parser = new SnapshotStreamParser();
+  try {
+    for await (const piece of pieces) {
+      for (const item of parser.take(piece)) {
+        if (item.kind === 'end' || (item.key[0] as number) > NAMESPACE.member) return members;
+        if (item.key[0] === NAMESPACE.member) members.push(...intactMember(item.key, item.value));
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+  }
+  return members;
+}
+
+function intactMember(key: Uint8Array, value: Uint8Array): MemberRecord[] {
+  try {
+    return [decodeMember('a snapshot', key, value)];
+  } catch (error) {
+    if (isStoreError(error)) return [];
+    throw error;
+  }
+}

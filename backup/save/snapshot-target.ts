@@ -1,0 +1,82 @@
+/** Decides what becomes of a file that has the name of a new backup (S91). */
+import type { Stats } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { CommandError } from '../../base/failure';
+import { linkOrCopy } from '../../base/files/durable';
+import { systemCode } from '../../base/node/errors';
+import type { writeSnapshotFile } from '../file/snapshot-file';
+import { supersedes } from '../read/own-backups';
+import { readBackupIdentity } from '../read/backup-identity';
+import { headOf, isSnapshot } from '../read/backup-kind';
+
+/** A path that a backup may be saved to. */
+export interface SnapshotTarget {
+  /** Makes a writer keep the file that it replaces, unless the new one supersedes that. */
+  keeping(write: typeof writeSnapshotFile): typeof writeSnapshotFile;
+  /** The new name of the file that was kept, if one was. */
+  kept(): { readonly kept?: string };
+}
+
+/**
+ * Scripts save over their previous backup, which they may have compressed with gzip, or over the
+ * empty file that `mktemp` made. Throws for any other file. `force` discards such a file, but
+ * never a better backup, nor one that is too damaged to compare: a nightly job may always pass it.
+ */
+export async function prepareTarget(
+  path: string,
+  force: boolean,
+  remedy = 'pass --force to replace it',
+): Promise<SnapshotTarget> {
+  const existing = await statIfPresent(path);
+  const directory = dirname(resolve(path));
+  if (existing === undefined && (await statIfPresent(directory)) === undefined) {
+    throw new CommandError(`Cannot save to ${path}: directory ${directory} does not exist.`);
+  }
+  if (existing?.isFile() === false) {
+    throw new CommandError(`Cannot save to ${path}: not a regular file.`);
+  }
+  const head = await headOf(path);
+  if (!force && head.length > 0 && !isSnapshot(head)) {
+    throw new CommandError(
+      `${path} exists and is not a keelson snapshot. Choose another name, or ${remedy}.`,
+    );
+  }
+  let kept: string | undefined;
+  const beforeReplace = async (written: string): Promise<void> => {
+    if (await mustKeep(path, written, force)) kept = await keep(path);
+  };
+  return {
+    keeping: (write) => (to, head, pieces) => write(to, head, pieces, beforeReplace),
+    kept: () => (kept === undefined ? {} : { kept }),
+  };
+}
+
+/** Looks at `path` again, because another save may have ended during this one. */
+async function mustKeep(path: string, written: string, force: boolean): Promise<boolean> {
+  if (((await statIfPresent(path))?.size ?? 0) === 0) return false;
+  const older = await readBackupIdentity(path);
+  if (older === undefined) return !force || isSnapshot(await headOf(path));
+  const newer = await readBackupIdentity(written);
+  return newer === undefined || !supersedes(newer, older);
+}
+
+/** Gives the file an unused second name. Any file that was kept before may be the last good one. */
+async function keep(path: string): Promise<string> {
+  for (let number = 1; ; number++) {
+    const kept = number === 1 ? `${path}.replaced` : `${path}.replaced.${number}`;
+    try {
+      await linkOrCopy(path, kept);
+      return kept;
+    } catch (error) {
+      if (systemCode(error) !== 'EEXIST') throw error;
+    }
+  }
+}
+
+function statIfPresent(path: string): Promise<Stats | undefined> {
+  return stat(path).catch((error: unknown) => {
+    if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return undefined;
+    throw error;
+  });
+}

@@ -1,0 +1,167 @@
+/**
+ * The directory from which a cluster on several machines is administered:
+ *
+ *   cluster.json, kubeconfig
+ *   pki/             CA keys, and the administrator's certificates
+ *   bundles/NAME/    the data directory of one machine: cluster.json, pki/, keelson.service
+ *
+ * A bundle has only the private keys that its two processes use. Without a CA key, a machine can
+ * neither issue certificates nor extend its own.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { CommandError } from '../../base/failure';
+import { move } from '../../base/files/durable';
+import { builtPath } from '../../base/node/package-info';
+import {
+  dataPaths,
+  makePrivateDirectory,
+  readClusterFile,
+  updateClusterFile,
+  writeClusterFile,
+  writePrivateFile,
+  type ClusterFile,
+  type ClusterMember,
+  type DataPaths,
+} from '../data-dir/data-directory';
+import { writeKubeconfig } from '../data-dir/kubeconfig';
+import { Issuer, type IssuerOptions } from '../pki/issuer';
+import { issueServerCertificates, loadAuthorities, pkiPaths, readPem } from '../pki/pki';
+import { ADMIN_PROFILE, storeClientProfile } from '../pki/profiles';
+import { ensureSigningKey } from '../pki/service-account-keys';
+import { apiAddressOf, hostOf } from './plan';
+import { keepUnnamed } from './unnamed-certificates';
+
+const AUTHORITIES = ['storeAuthority', 'apiAuthority', 'frontProxyAuthority'] as const;
+
+/** The bundle of a member; relative if `dataDir` is. */
+export function bundleDirectory(dataDir: string, name: string): string {
+  return join(dataDir, 'bundles', name);
+}
+
+/** Fills an empty directory. */
+export async function createAdminDirectory(
+  paths: DataPaths,
+  cluster: ClusterFile,
+  nowMs: number,
+): Promise<void> {
+  makePrivateDirectory(paths.pki);
+  ensureSigningKey(pkiPaths(paths.pki).serviceAccounts);
+  writePrivateFile(join(paths.root, '.gitignore'), '*\n');
+  for (const member of cluster.members) await createBundle(paths, cluster, member);
+  await issueCredentials(paths, cluster, { nowMs });
+  writeClusterFile(paths, cluster);
+}
+
+/** Writes a bundle without its `pki/`. That of a former member of the same name is set aside. */
+export async function createBundle(
+  paths: DataPaths,
+  cluster: ClusterFile,
+  member: ClusterMember,
+): Promise<void> {
+  const { name, memberId } = member;
+  const bundle = dataPaths(bundleDirectory(paths.root, name));
+  const former = readClusterFile(bundle)?.members.find((each) => each.name === name);
+  if (former?.memberId === memberId) return;
+  if (former !== undefined) await move(bundle.root, paths.removed(former));
+  makePrivateDirectory(bundle.root);
+  const unit = readFileSync(builtPath('setup/machines/keelson.service'), 'utf8');
+  writePrivateFile(join(bundle.root, 'keelson.service'), unit);
+  const members = cluster.members.map((each) => (each.name === name ? member : each));
+  writeClusterFile(bundle, { ...cluster, members, bundleOf: name });
+}
+
+/** Gives a member's bundle its new address, since the bundle may not have been copied yet. */
+export function moveBundle(paths: DataPaths, { name, memberId, address }: ClusterMember): void {
+  const bundle = dataPaths(bundleDirectory(paths.root, name));
+  if (readClusterFile(bundle) === undefined) return;
+  updateClusterFile(bundle, (cluster) => ({
+    ...cluster,
+    members: cluster.members.map((each) =>
+      each.memberId === memberId ? { ...each, address } : each,
+    ),
+  }));
+}
+
+/** Throws for a bundle, where a command needs the admin directory. */
+export function rejectBundle(paths: DataPaths, { bundleOf }: ClusterFile): void {
+  if (bundleOf === undefined) return;
+  throw new CommandError(
+    `${paths.root} is the bundle of ${bundleOf} and has no CA keys. Set --data-dir to ` +
+      'the directory that keelson init or snapshot restore created.',
+  );
+}
+
+/** Throws unless certificates can be issued here, under the CAs that the cluster trusts. */
+export async function checkAuthorities(
+  paths: DataPaths,
+  cluster: ClusterFile,
+  nowMs: number,
+): Promise<void> {
+  rejectBundle(paths, cluster);
+  const pki = pkiPaths(paths.pki);
+  const missing = AUTHORITIES.map((name) => pki[name].key).find((key) => !existsSync(key));
+  if (missing !== undefined) {
+    throw new CommandError(`The CA key ${missing} is missing. Restore it from a backup.`);
+  }
+  await loadAuthorities(new Issuer({ nowMs }), pki, cluster.clusterId);
+}
+
+/** Updates the kubeconfig and the `pki/` of the bundles of `options.members`, by default all. */
+export async function issueCredentials(
+  paths: DataPaths,
+  cluster: ClusterFile,
+  options: IssuerOptions & { readonly members?: readonly ClusterMember[] },
+): Promise<readonly string[]> {
+  const { clusterId, machines } = cluster;
+  const { members = cluster.members } = options;
+  const pki = pkiPaths(paths.pki);
+  const issuer = new Issuer(options);
+  const authorities = await loadAuthorities(issuer, pki, clusterId);
+  await issuer.leaf(pki.admin, authorities.api, ADMIN_PROFILE);
+  await issuer.leaf(pki.storeClient, authorities.store, storeClientProfile(clusterId));
+  const pkiOf = ({ name }: ClusterMember): string =>
+    dataPaths(bundleDirectory(paths.root, name)).pki;
+  for (const member of members) {
+    const hosts = [member.address, machines?.loadBalancer ?? member.address].map(hostOf);
+    keepUnnamed(bundleDirectory(paths.root, member.name));
+    await issueServerCertificates(issuer, authorities, {
+      directory: pkiOf(member),
+      cluster: { clusterId, members: [member], bundleOf: member.name },
+      apiNames: [...hosts, ...(machines?.tlsSan ?? [])],
+    });
+  }
+  const issued = issuer.write();
+  for (const member of members) copySharedFiles(paths.pki, pkiOf(member));
+  writeAdminKubeconfig(paths, cluster);
+  return issued;
+}
+
+/** One context per machine, after that of the load balancer if there is one. */
+export function writeAdminKubeconfig(paths: DataPaths, { members, machines }: ClusterFile): void {
+  const pki = pkiPaths(paths.pki);
+  const contexts = members.map((member) => ({
+    name: `keelson@${member.name}`,
+    server: `https://${apiAddressOf(member)}`,
+  }));
+  if (machines?.loadBalancer !== undefined) {
+    contexts.unshift({ name: 'keelson', server: `https://${machines.loadBalancer}` });
+  }
+  writeKubeconfig(paths.kubeconfig, {
+    authority: readPem(pki.apiAuthority.certificate),
+    certificate: readPem(pki.admin.certificate),
+    key: readPem(pki.admin.key),
+    contexts,
+  });
+}
+
+function copySharedFiles(fromDirectory: string, toDirectory: string): void {
+  const from = pkiPaths(fromDirectory);
+  const to = pkiPaths(toDirectory);
+  for (const name of AUTHORITIES) {
+    writePrivateFile(to[name].certificate, readPem(from[name].certificate));
+  }
+  for (const name of ['publicKeys', 'signingKey'] as const) {
+    writePrivateFile(to.serviceAccounts[name], readPem(from.serviceAccounts[name]));
+  }
+}
