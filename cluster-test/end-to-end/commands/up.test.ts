@@ -14,13 +14,12 @@ import {
 } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import t from 'tap';
 import { WebhookServer } from '../../../apiserver/test-support/webhook-server';
-import { packageRoot } from '../../../base/node/package-info';
 import { droppedLoginWarnings } from '../../../supervisor/login-warnings';
-import { findKubectl, run } from '../../launch/kubectl';
+import { run } from '../../launch/kubectl';
 import {
   eventually,
   isAlive,
@@ -55,18 +54,6 @@ t.test('one command starts a cluster that kubectl can use', async (t) => {
     t.equal(statSync(kubeconfig).mode & 0o777, 0o600, 'the kubeconfig is its owner’s alone');
     t.match(await kubectl.ok(['get', 'namespaces', '-o', 'name']), 'namespace/kube-system');
     t.match(await kubectl.ok(['version']), /Server Version: v1\.\d+/);
-  });
-
-  await t.test('the README’s kubectl sample works as written', async (t) => {
-    const readme = readFileSync(join(packageRoot(), 'README.md'), 'utf8');
-    const sample = /```\n(kubectl[^`]*)```/.exec(readme)?.[1] ?? '';
-    t.match(sample, 'kubectl create -f -');
-    const { kubeconfig } = cluster.upFile();
-    const path = `${dirname(findKubectl())}:${process.env['PATH'] ?? ''}`;
-    const env = { KUBECONFIG: kubeconfig, PATH: path };
-    const result = await run('bash', ['-e', '-c', sample], { env });
-    t.equal(result.exitCode, 0, result.stderr);
-    t.match(result.stdout, 'greeting: hi');
   });
 
   await t.test('status has one row for each member and one leader', async (t) => {

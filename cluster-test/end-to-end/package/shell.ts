@@ -8,6 +8,7 @@ import { eventually } from '../../launch/process-cluster';
 /** The prompt shows the last exit code. Without echo, the output has nothing that was typed. */
 const START = `stty -echo rows 40 cols 200; exec env 'PS1=<exit $?>' bash --norc --noediting`;
 const PROMPT = /<exit (\d+)>$/;
+const ERASE_LINE = '\r\u001b[K';
 
 /** The reason to skip a test that needs a shell and these programs, or false. */
 export function missingPrograms(...programs: string[]): string | false {
@@ -29,9 +30,10 @@ export class Shell {
     this.#child.stdout.setEncoding('utf8').on('data', (text: string) => (this.#unread += text));
   }
 
-  /** The output that has not been consumed, without colors. */
+  /** The output that has not been consumed, without colors or erased lines of progress. */
   get output(): string {
-    return stripVTControlCharacters(this.#unread).replaceAll('\r', '');
+    const lines = this.#unread.split('\n').map((line) => line.split(ERASE_LINE).at(-1));
+    return stripVTControlCharacters(lines.join('\n')).replaceAll('\r', '');
   }
 
   type(keys: string): void {

@@ -2,7 +2,6 @@
  * Goal: `docs/tour.md` works as written. Method: types the page's commands into two real shells,
  * presses the keys that it names, and compares the output with the page's. Only the ports differ.
  */
-import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -11,6 +10,7 @@ import { packageRoot } from '../../../base/node/package-info';
 import { findKubectl } from '../../launch/kubectl';
 import { eventually, keelson } from '../../launch/process-cluster';
 import { missingPrograms, Shell } from './shell';
+import { ShownOutput } from './shown-output';
 
 const CTRL_C = '\u0003';
 
@@ -20,51 +20,8 @@ const [setUp, demo, demoScreen, ...blocks] = [...steps.matchAll(/^```\w*\n([^]*?
   ([, block = '']) => block,
 );
 
-/** The real revision for each one on the page, which must mean the same wherever it appears. */
-const revisions = new Map<string, string>();
-
-/** A line of the page, in which `...` is any text, and any number but 0 may differ. */
-function patternOf(line: string): RegExp {
-  const source = line
-    .trim()
-    .replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
-    .replaceAll('\\.\\.\\.', '.*')
-    .replace(/ +/g, ' +')
-    .replace(/\b[1-9]\d*/g, '([\\d,]+)');
-  return new RegExp(`^ *${source} *$`);
-}
-
-/** Whether the output has the lines in any order, since any replica may be the leader. */
-function hasRows(output: string, shown: readonly string[]): boolean {
-  const unused = output.split('\n');
-  return shown.every((line) => {
-    const index = unused.findIndex((each) => patternOf(line).test(each));
-    return line === '...' || (index >= 0 && unused.splice(index, 1).length > 0);
-  });
-}
-
-/** Checks that the output is exactly the shown lines, unless these leave something out. */
-function checkOutput(t: Test, output: string, shown: readonly string[]): void {
-  const expected = shown.filter((line) => line !== '...');
-  const lines = output
-    .split('\n')
-    .filter((line) => line !== '')
-    .filter((line) => expected.length === shown.length || hasAny(line, expected));
-  assert.equal(lines.length, expected.length, `Expected:\n${shown.join('\n')}\nGot:\n${output}`);
-  expected.forEach((line, i) => {
-    t.match(lines[i], patternOf(line), line);
-    const real = patternOf(line).exec(lines[i]!)?.slice(1) ?? [];
-    line.match(/\b[1-9]\d*/g)?.forEach((number, at) => {
-      if (!/^2\d\d$/.test(number)) return;
-      if (revisions.has(number)) t.equal(real[at], revisions.get(number), `revision ${number}`);
-      revisions.set(number, real[at]!);
-    });
-  });
-}
-
-function hasAny(line: string, shown: readonly string[]): boolean {
-  return shown.some((each) => patternOf(each).test(line));
-}
+/** Any number but 0 may differ. */
+const shownOutput = new ShownOutput(/\b[1-9]\d*/g);
 
 /** Opens the reader's two terminals, in a folder that has the build of a checkout. */
 async function openTerminals(t: Test) {
@@ -95,7 +52,7 @@ async function playDemo(t: Test, shell: Shell): Promise<void> {
   shell.type(`${demo!.replace('one$ ', '')}\n`);
   shell.type(`${(await sees(leaderWithWrites))[1]}k`);
   await eventually('the demo shows the screen of the page', () =>
-    hasRows(frame(), demoScreen!.split('\n')) ? true : undefined,
+    shownOutput.hasRows(frame(), demoScreen!.split('\n')) ? true : undefined,
   );
   shell.type(`${(await sees(leaderWithWrites))[1]}k`);
   await sees(/ killed [^]* killed [^]*writes +none/);
@@ -120,11 +77,11 @@ t.test('the tour works as written', { skip: missingPrograms('jq') }, async (t) =
     if (terminal === undefined || command.includes('--raw')) {
       // The watch keeps running, and a block without a prompt is what it prints next.
       if (terminal !== undefined) shell.type(`${command}\n`);
-      checkOutput(t, await shell.lines(shown.length), shown);
+      shownOutput.check(t, await shell.lines(shown.length), shown);
     } else if (command === 'keelson status') {
       const table = await eventually('all replicas are up, and one leads', async () => {
         const output = await shell.run(`${command} || true`);
-        return hasRows(output, shown) ? output : undefined;
+        return shownOutput.hasRows(output, shown) ? output : undefined;
       });
       const [, name = '', term] = /^(\S+) +leader +(\d+)/m.exec(table)!;
       leaders.push({ name, term: Number(term) });
@@ -132,23 +89,23 @@ t.test('the tour works as written', { skip: missingPrograms('jq') }, async (t) =
       shell.type(`${command}\n`);
       await eventually('undelete asks', () => shell.output.includes('[y/N]') || undefined);
       // The terminal does not echo the answer.
-      checkOutput(t, (await shell.run('y')).replace('[y/N] ', '$&y\n'), shown);
+      shownOutput.check(t, (await shell.run('y')).replace('[y/N] ', '$&y\n'), shown);
     } else if (command === 'keelson ui') {
       shell.type(`${command} --port 0\n`);
       const link = await shell.lines(1);
-      checkOutput(t, link, shown);
+      shownOutput.check(t, link, shown);
       t.equal((await fetch(link)).status, 200, 'the page is served');
       t.equal(one.output, '', 'the watch has printed nothing else, and still runs');
       for (const each of [one, two]) each.type(CTRL_C);
       await Promise.all([one.prompt(130), two.prompt()]);
     } else if (command.startsWith('keelson up')) {
       processes = await shell.run(`${command} --port 0`);
-      checkOutput(t, processes, shown);
+      shownOutput.check(t, processes, shown);
     } else {
       const pid = () => new RegExp(`${leaders[0]!.name} .* process (\\d+)`).exec(processes)![1]!;
-      checkOutput(t, await shell.run(command.replace('PID', pid)), shown);
+      shownOutput.check(t, await shell.run(command.replace('PID', pid)), shown);
     }
   }
   t.ok(leaders[1]!.term > leaders[0]!.term, 'the kill caused an election');
-  t.equal(new Set(revisions.values()).size, 6, 'the page shows six revisions');
+  t.equal(shownOutput.revisionCount, 6, 'the page shows six revisions');
 });

@@ -35,6 +35,8 @@ export const IN_EVERY_RUN: readonly string[] = [
   'cluster-test/differential/apiserver/reads/',
   'cluster-test/differential/apiserver/sequences/',
   'cluster-test/differential/etcd/',
+  // The main use, from a first start to a restore.
+  'cluster-test/end-to-end/package/control-plane',
   // Stored data, and the last release's programs.
   'cluster-test/upgrade/formats/',
   'cluster-test/upgrade/frozen/etcd',
