@@ -101,20 +101,24 @@ module.exports = tseslint.config(
       'base/test-support/**',
       'bin/**',
       'cli/**',
-      'runtime/**',
+      '{setup,runtime,admin,supervisor}/**',
+      'backup/!(file|state|damaged)/**',
       'bench/**',
       'cluster-test/**',
       'examples/**',
       'testing/**',
       'tools/**',
-      'ui/page/**',
+      'ui/{page,server}/**',
       '**/*.test.ts',
     ],
     rules: { 'no-restricted-globals': 'off' },
   },
   {
     // What a command does is loaded when it runs, and `require` is what the bundler follows.
-    files: ['bin/**', 'cli/**', 'runtime/**', 'examples/**', 'testing/**', 'tools/**'],
+    files: [
+      '{admin,backup,bin,cli,examples,runtime,setup,supervisor,testing,tools}/**',
+      'ui/server/**',
+    ],
     rules: { '@typescript-eslint/no-require-imports': 'off' },
   },
   {

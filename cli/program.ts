@@ -50,10 +50,9 @@ import { print } from './output/print';
 
 /** The commands, by their heading in the help. `help` joins the last group. */
 const COMMAND_GROUPS = {
-  'Run a cluster on this machine': [registerUp, registerDown, registerStatus, registerDemo],
+  'Get started': [registerUp, registerStatus, registerUi, registerRun, registerDown],
   'Use the store': [registerKv, registerLease],
   'Test against the Kubernetes API': [
-    registerRun,
     registerEnvtest,
     registerKind,
     registerExplore,
@@ -67,7 +66,7 @@ const COMMAND_GROUPS = {
     registerLoad,
     registerReset,
   ],
-  'Inspect Kubernetes objects and clients': [registerUi, registerHistory, registerFindings],
+  'Inspect Kubernetes objects and clients': [registerHistory, registerFindings],
   'Deploy on several machines': [
     registerInit,
     registerServe,
@@ -88,7 +87,7 @@ const COMMAND_GROUPS = {
     registerVerify,
     registerWal,
   ],
-  Other: [registerClusterTest, registerVersion],
+  Other: [registerDemo, registerClusterTest, registerVersion],
 };
 
 /** The whole command line, ready to parse. */
@@ -104,10 +103,7 @@ export function buildProgram(): Command {
     })
     .hook('preAction', (_program, command) => checkStoreIsRunning(command))
     .showHelpAfterError('(run with --help for usage)')
-    .addHelpText(
-      'after',
-      '\nGet started with `keelson up`. Run `keelson <command> --help` for details.',
-    );
+    .addHelpText('after', '\nRun `keelson <command> --help` for details.');
   for (const [heading, commands] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(`${heading}:`);
     for (const register of commands) register(program);

@@ -1,5 +1,5 @@
 /** Events as values, so that a pure plan can say what to record. */
-import { SKIP_CHECK } from '../apiserver/control';
+import { SKIP_CHECK } from '../apiserver/test-cluster-surface';
 import {
   EVENTS,
   type Client,

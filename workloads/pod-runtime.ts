@@ -1,7 +1,10 @@
 /** What the kubelet needs to run containers as local processes. */
 import type { Duplex } from 'node:stream';
-import type { ClientStreams, EnteredContainer } from '../apiserver/http';
-import type { ProcessControl } from '../apiserver/workloads';
+import type {
+  ClientStreams,
+  EnteredContainer,
+  ProcessControl,
+} from '../apiserver/test-cluster-surface';
 import type { ClusterNetwork, PodNetworking } from './cluster-network';
 import type { NodePath } from './node-options';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import type { FindingPage } from '../../apiserver/control/findings/finding';
+import type { FindingPage } from '../../apiserver/control/finding-contract';
 import { formatFindings } from './format-findings';
 
 t.test('failures are the same only if their output is', (t) => {

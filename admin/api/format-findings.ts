@@ -1,5 +1,5 @@
 /** Findings as text for a terminal or a log. */
-import type { Finding, FindingPage } from '../../apiserver/control/findings/finding';
+import type { Finding, FindingPage } from '../../apiserver/control/finding-contract';
 import { escapeControls } from '../../base/encoding/escape-controls';
 
 const NAMES_LISTED = 3;

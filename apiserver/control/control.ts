@@ -14,8 +14,7 @@ import type { ControlDependencies } from './dependencies';
 import { FaultSet } from './faults/fault-set';
 import { FaultedRequest } from './faults/request-faults';
 import { faultRoutes } from './faults/routes';
-import { Findings } from './findings/findings';
-import { WorkloadFindings, type WorkloadJudge } from './findings/workload-findings';
+import type { Findings, WorkloadJudge } from './findings';
 import { ClusterMonitor, type MemberSource } from './inspection/cluster-monitor';
 import { inspectionRoutes } from './inspection/routes';
 import { WriteAuthors } from './inspection/write-authors';
@@ -29,6 +28,10 @@ import { rbacRoute, requestsRoute, undecodableRoute, watchesRoute } from './obse
 import { TrackedWatch } from './observation/tracked-watch';
 import type { ControlRoute } from './route';
 import { RouteTable } from './route-table';
+
+// eslint-disable-next-line @typescript-eslint/no-require-imports -- the bundler follows `require`
+const findings = (): typeof import('./findings') =>
+  require('./findings') as typeof import('./findings');
 
 export interface ControlParts extends ControlDependencies {
   /** Removes all faults, fails the requests they hold, and clears the request log and findings. */
@@ -76,7 +79,8 @@ export class Control implements Interceptor {
     this.#writes = new WriteStats(dependencies.clock);
     this.#authors = new WriteAuthors(dependencies.clock);
     const cluster = new ClusterMonitor(dependencies.clock, this.#writes, options.members);
-    const workloads = new WorkloadFindings(dependencies, options.workloads);
+    const workloads =
+      options.workloads && new (findings().WorkloadFindings)(dependencies, options.workloads);
     this.#routes = [
       requestsRoute({ clients: this.#log, controllers: this.#controllerLog }, dependencies),
       watchesRoute(this.#watches, dependencies),
@@ -89,7 +93,7 @@ export class Control implements Interceptor {
     if (options.faults !== true) return;
     this.#usage = new PermissionUsage();
     this.#routes.push(...faultRoutes(this.#faults, dependencies.clock), rbacRoute(this.#usage));
-    this.#findings = new Findings(dependencies);
+    this.#findings = new (findings().Findings)(dependencies);
     this.#routes.push(this.#findings.route(workloads));
   }
 

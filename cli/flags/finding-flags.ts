@@ -5,7 +5,7 @@ import {
   DIFFERENCE_KINDS,
   WORKLOAD_KINDS,
   type FindingKind,
-} from '../../apiserver/control/findings/finding';
+} from '../../apiserver/control/finding-contract';
 import { intervalMs } from './parsers';
 
 /** The kinds that `all` selects. `DIFFERENCE_KINDS` would fail most runs that have containers. */

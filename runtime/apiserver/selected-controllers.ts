@@ -3,7 +3,7 @@ import { selectControllers, type ControllerName } from '../../apiserver/controll
 import type { Workloads } from '../../apiserver/workloads';
 import { termsOf } from '../../base/arguments/settings';
 import { certificateIssuer } from '../../base/node';
-import { SIMULATED_CONTROLLER_NAMES, simulatedWorkloads, type PodRuntime } from '../../workloads';
+import type { PodRuntime } from '../../workloads';
 import type { ApiFeatureOptions, WorkloadSettings } from '../../setup/settings/options';
 
 /** All by default. Throws a `RangeError` for an unknown name. */
@@ -26,7 +26,9 @@ export function workloadsOf(
     nodePods: pods,
   } = options;
   if (workloads === false) return undefined;
-  const controllers = selectParts(termsOf(workloads));
+  const { SIMULATED_CONTROLLER_NAMES, simulatedWorkloads } =
+    require('../../workloads') as typeof import('../../workloads');
+  const controllers = selectParts(termsOf(workloads), SIMULATED_CONTROLLER_NAMES);
   const certManager = options.certManager === true ? certificateIssuer : undefined;
   return simulatedWorkloads({
     controllers,
@@ -37,17 +39,15 @@ export function workloadsOf(
 }
 
 /** Selects simulated controllers like built-in ones, but a list of only `-name` starts from all. */
-function selectParts(terms: readonly string[]): readonly string[] {
+function selectParts(terms: readonly string[], names: readonly string[]): readonly string[] {
   for (const term of terms) {
     const name = term.replace(/^-/, '');
-    if (term === '*' || SIMULATED_CONTROLLER_NAMES.includes(name)) continue;
-    const available = SIMULATED_CONTROLLER_NAMES.join(', ');
+    if (term === '*' || names.includes(name)) continue;
+    const available = names.join(', ');
     throw new RangeError(
       `Workloads have no part ${JSON.stringify(name)}. Available: ${available}.`,
     );
   }
   const isAll = terms.includes('*') || terms.every((term) => term.startsWith('-'));
-  return SIMULATED_CONTROLLER_NAMES.filter(
-    (name) => (isAll || terms.includes(name)) && !terms.includes(`-${name}`),
-  );
+  return names.filter((name) => (isAll || terms.includes(name)) && !terms.includes(`-${name}`));
 }

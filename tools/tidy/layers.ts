@@ -129,8 +129,8 @@ export function testSupportViolation(from: string, to: string): string | undefin
 export function importViolation(from: string, to: string): string | undefined {
   const fromFolder = topFolderOf(from);
   const toFolder = topFolderOf(to);
-  const upward = upwardImport(from, to);
-  if (upward !== undefined || layerOf(from) === 9) return upward;
+  const violation = upwardImport(from, to) ?? surfaceViolation(from, to);
+  if (violation !== undefined || layerOf(from) === 9) return violation;
   if (to.startsWith('base/node/') && !from.startsWith('base/node/')) {
     return 'base/node holds the real edges: only layer 9 wires them in';
   }
@@ -146,6 +146,22 @@ export function importViolation(from: string, to: string): string | undefined {
     return to === 'store/index.ts' ? undefined : 'apiserver sees store/index.ts alone';
   }
   return `crosses from ${fromFolder} to ${toFolder}`;
+}
+
+/** The parts of the API server that the whole test cluster may import. */
+const OPEN_TO_TEST_CLUSTER = /^apiserver\/(machinery\/|(features|controllers)\/index\.ts$)/;
+
+/** For each part of the test cluster, the other files of the API server that it may import. */
+const SURFACES: readonly (readonly [part: RegExp, surface: RegExp])[] = [
+  [/^(workloads|testing\/(images|kind|explore))\//, /^apiserver\/test-cluster-surface\.ts$/],
+  [/^apiserver\/control\/findings\//, /^apiserver\/control\/finding(s\/|s-surface|-contract)/],
+];
+
+function surfaceViolation(from: string, to: string): string | undefined {
+  const surface = SURFACES.find(([part]) => part.test(from))?.[1];
+  if (surface === undefined || topFolderOf(to) !== 'apiserver') return undefined;
+  if (surface.test(to) || OPEN_TO_TEST_CLUSTER.test(to)) return undefined;
+  return `bypasses the surface ${String(surface)}`;
 }
 
 /** Folders whose files are independent modules, which may be imported without an index. */

@@ -1,8 +1,7 @@
 /** Reads what the checks judge, and indexes it by namespace. */
-import type { ClusterReader } from '../../apiserver/control';
+import type { ClusterReader, ProcessInfo } from '../../apiserver/test-cluster-surface';
 import * as api from '../../apiserver/controllers';
 import { keyIn, keyOf, kindOf, type Kind, type StoredObject } from '../../apiserver/controllers';
-import type { ProcessInfo } from '../../apiserver/workloads';
 import { referencesOf } from '../kubelet';
 import { decodeRules, RULES_CONFIG_MAP, type PodRuleStatus } from '../rules';
 import { workloadsOf, type Workload } from './workloads';

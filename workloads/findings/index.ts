@@ -1,8 +1,12 @@
 /**
  * Findings about workloads, judged on the cluster's present state. See docs/kubernetes/findings.md.
  */
-import type { ClusterReader, WorkloadFinding, WorkloadKind } from '../../apiserver/control';
-import type { ProcessInfo } from '../../apiserver/workloads';
+import type {
+  ClusterReader,
+  ProcessInfo,
+  WorkloadFinding,
+  WorkloadKind,
+} from '../../apiserver/test-cluster-surface';
 import { blockedDrains } from './blocked-drains';
 import { readCluster, type ClusterState } from './cluster-state';
 import { deletedWorkloads } from './deleted-workloads';

@@ -3,7 +3,7 @@
  * cloud provider and an ingress controller would. An address that is already there stays.
  */
 import { INGRESSES, SERVICES, type Controller, type Service } from '../../apiserver/controllers';
-import { LOAD_BALANCER_NETWORK } from '../../apiserver/webhook';
+import { LOAD_BALANCER_NETWORK } from '../../apiserver/test-cluster-surface';
 import type { SimulationContext } from '../context';
 
 /** All Ingresses share one address, as they do behind one ingress controller. */

@@ -1,5 +1,10 @@
 /** The routes under `/keelson/v1/pod-rules` and `/keelson/v1/nodes`. */
-import { controlNotFound, type ControlRequest, type ControlRoute } from '../../apiserver/control';
+import {
+  controlNotFound,
+  type ControlRequest,
+  type ControlRoute,
+  type Loopback,
+} from '../../apiserver/test-cluster-surface';
 import {
   Client,
   CONFIG_MAPS,
@@ -9,7 +14,6 @@ import {
   PODS,
   type ConfigMap,
 } from '../../apiserver/controllers';
-import type { Loopback } from '../../apiserver/loopback';
 import { badRequest, isApiError, quoted } from '../../apiserver/machinery/status';
 import { FAILED_ANNOTATION, isSimulated, SIMULATED_LABEL } from '../simulated-node';
 import { PodRules } from './pod-rules';

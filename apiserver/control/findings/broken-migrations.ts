@@ -1,6 +1,11 @@
 /** Finds the requests that met what a CRD migration left in an earlier version. */
-import { MANAGED_IN_REMOVED, MANAGED_IN_UNFIT, STORED_IN_REMOVED } from '../../conversion';
-import { nameOfPath, namespaceOfPath } from '../../storage';
+import {
+  MANAGED_IN_REMOVED,
+  MANAGED_IN_UNFIT,
+  nameOfPath,
+  namespaceOfPath,
+  STORED_IN_REMOVED,
+} from '../findings-surface';
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import type { FindingList } from './finding-list';
 import { targetKey, type Sighting } from './sighting';

@@ -1,5 +1,5 @@
 /** Finds the requests that RBAC denied. A finding is one missing permission. */
-import { WELL_KNOWN } from '../../auth';
+import { WELL_KNOWN } from '../findings-surface';
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import type { FindingList } from './finding-list';
 import type { Sighting } from './sighting';

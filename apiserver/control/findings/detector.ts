@@ -1,6 +1,6 @@
 /** What a detector of findings is told, and what it may use. CONTRIBUTING.md has the recipe. */
 import type { Kv } from '../../../store/index';
-import type { RequestContext } from '../../http';
+import type { RequestContext } from '../findings-surface';
 import type { ApiError } from '../../machinery/status';
 import type { FindingList } from './finding-list';
 import type { RecentCount } from './recent-count';

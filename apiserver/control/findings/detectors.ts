@@ -4,7 +4,7 @@ import { ConflictStorms } from './conflict-storms';
 import { Denials } from './denials';
 import type { Detector } from './detector';
 import { Fights } from './fights';
-import type { ClientKind } from './finding';
+import type { ClientKind } from '../finding-contract';
 import { HotLoops } from './hot-loops';
 import { RelistStorms } from './relist-storms';
 import { StuckFinalizers } from './stuck-finalizers';

@@ -1,7 +1,8 @@
 /** Which Events become which findings. */
 import t from 'tap';
 import type { ObservedWrite } from '../../storage';
-import { noteDifference, SKIP_CHECK } from './differences';
+import { noteDifference } from './differences';
+import { SKIP_CHECK } from '../finding-contract';
 import { FindingList } from './finding-list';
 
 function findingsOf(message: string, kind = 'Pod', more = {}) {

@@ -3,12 +3,10 @@
  * with a reset, and a suite deletes both before anyone asks for findings.
  */
 import { textAt } from '../../machinery/fields';
-import type { ObservedWrite } from '../../storage';
+import type { ObservedWrite } from '../findings-surface';
+import { SKIP_CHECK } from '../finding-contract';
 import type { FindingList } from './finding-list';
 import { clipped } from './wording';
-
-/** The `action` of an Event about a check that a cluster would have made, and that was skipped. */
-export const SKIP_CHECK = 'SkipCheck';
 
 const REASONS = ['ProcessLimitation', 'NotSimulated'];
 /** An Event that lists the fields of a Pod by their cause: `FIELDS (CAUSE); FIELDS (CAUSE)`. */

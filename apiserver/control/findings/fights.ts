@@ -1,7 +1,7 @@
 /** Finds two clients that keep undoing each other's change of a field. */
 import { Bursts } from './bursts';
 import type { Detector, DetectorScope } from './detector';
-import type { FindingClient } from './finding';
+import type { FindingClient } from '../finding-contract';
 import type { Revert } from './reverts';
 import { clientKey, targetKey, type Sighting } from './sighting';
 import { clientName, clipped, seconds, targetName, times } from './wording';

@@ -1,8 +1,10 @@
 /** The findings that a server keeps. The bound is per kind, so one cannot crowd out another. */
-import type { Finding, FindingKind, FindingPage } from './finding';
-
-/** How many findings of each kind are kept. */
-export const FINDINGS_PER_KIND_MAX = 100;
+import {
+  FINDINGS_PER_KIND_MAX,
+  type Finding,
+  type FindingKind,
+  type FindingPage,
+} from '../finding-contract';
 
 /** Findings by a key that says which of them are the same, in the order of their discovery. */
 export class FindingList {

@@ -3,8 +3,7 @@ import t from 'tap';
 import type { Authorizer } from '../../auth';
 import { startTestApi, type TestApi } from '../../test-support/test-api';
 import { changedFields } from './changed-fields';
-import type { FindingPage } from './finding';
-import { FINDINGS_PER_KIND_MAX } from './finding-list';
+import { FINDINGS_PER_KIND_MAX, type FindingPage } from '../finding-contract';
 
 const MAPS = '/api/v1/namespaces/default/configmaps';
 const MAP = `${MAPS}/a`;

@@ -1,15 +1,19 @@
 /** Tells every detector what the clients of one API server do, and serves the findings. */
 import type { Clock } from '../../../base/ports/clock';
-import type { RequestContext } from '../../http';
-import type { ObservedWrite } from '../../storage';
-import type { ControlDependencies } from '../dependencies';
-import { failureOf } from '../observation/failure';
-import { booleanQuery, integerQuery, rangeQuery } from '../query';
-import type { ControlRoute } from '../route';
+import {
+  booleanQuery,
+  failureOf,
+  integerQuery,
+  rangeQuery,
+  type ControlDependencies,
+  type ControlRoute,
+  type ObservedWrite,
+  type RequestContext,
+} from '../findings-surface';
 import type { DetectorScope } from './detector';
 import { DETECTORS } from './detectors';
 import { noteDifference } from './differences';
-import type { FindingPage } from './finding';
+import type { FindingPage } from '../finding-contract';
 import { FindingList } from './finding-list';
 import { RecentCount } from './recent-count';
 import { Reverts } from './reverts';
@@ -100,8 +104,8 @@ export class Findings {
     this.#scope = new Scope();
   }
 
-  /** `GET findings`. */
-  route(workloads: WorkloadFindings): ControlRoute {
+  /** `GET findings`. Without simulated workloads, no Pod runs, so none is judged. */
+  route(workloads: WorkloadFindings | undefined): ControlRoute {
     return {
       method: 'GET',
       path: 'findings',
@@ -119,7 +123,8 @@ export class Findings {
         const { items, truncated } = list.page();
         if (!withWorkloads) return { items, truncated };
         // Afterwards, or its wait would count against a finalizer.
-        const judged = await workloads.read(settleMs, signal, withDeleted);
+        const judged =
+          (await workloads?.read(settleMs, signal, withDeleted)) ?? new FindingList().page();
         const { items: differences, truncated: more } = this.#differences(acrossResets);
         return {
           items,

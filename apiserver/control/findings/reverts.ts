@@ -2,7 +2,7 @@
 import { LRUCache } from '../../../base/bundled/lru-cache';
 import { KEYS_MAX } from './bursts';
 import type { DigestedChange } from './field-values';
-import type { FindingClient } from './finding';
+import type { FindingClient } from '../finding-contract';
 import { targetKey, type Sighting } from './sighting';
 import { clipped } from './wording';
 

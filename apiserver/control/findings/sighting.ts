@@ -1,9 +1,14 @@
 /** A request as the detectors see it. */
-import { fieldManagerOf, type RequestContext } from '../../http';
+import {
+  fieldManagerOf,
+  nameOfPath,
+  namespaceOfPath,
+  subjectOf,
+  type ObservedWrite,
+  type RequestContext,
+} from '../findings-surface';
 import { groupResourceName } from '../../machinery/object';
-import { nameOfPath, namespaceOfPath, type ObservedWrite } from '../../storage';
-import { subjectOf } from '../subject';
-import type { FindingClient, FindingTarget } from './finding';
+import type { FindingClient, FindingTarget } from '../finding-contract';
 import { clipped } from './wording';
 
 /** Who did what to which object, and when. Its strings are bounded, and safe to keep. */

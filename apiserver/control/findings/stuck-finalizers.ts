@@ -3,11 +3,15 @@ import { LRUCache } from '../../../base/bundled/lru-cache';
 import type { Kv } from '../../../store/index';
 import { numberAt, textAt, textsAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
-import { translated, type ObservedWrite, type StoredObject } from '../../storage';
-import { finalizerManager } from '../inspection/blockers';
+import {
+  finalizerManager,
+  translated,
+  type ObservedWrite,
+  type StoredObject,
+} from '../findings-surface';
 import { KEYS_MAX } from './bursts';
 import type { Detector } from './detector';
-import type { FindingClient } from './finding';
+import type { FindingClient } from '../finding-contract';
 import type { FindingList } from './finding-list';
 import { targetKey, type Sighting } from './sighting';
 import { clientName, clipped, evidenceLine, seconds, targetName } from './wording';

@@ -1,6 +1,6 @@
 /** The phrases that findings share. Each result is a bounded copy: clients choose the input. */
 import { formatTime } from '../../machinery/time';
-import type { FindingClient, FindingTarget } from './finding';
+import type { FindingClient, FindingTarget } from '../finding-contract';
 
 const TEXT_LENGTH_MAX = 256;
 

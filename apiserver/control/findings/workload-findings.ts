@@ -1,11 +1,15 @@
 /** Lets the simulation judge the cluster's present state: what is not Ready, and misconfigured. */
 import { childSignal } from '../../../base/async/child-signal';
 import { asStored, type Kind, type StoredObject } from '../../controllers';
-import { namespaceOfPath, translated } from '../../storage';
-import type { ControlDependencies } from '../dependencies';
-import { Catalog } from '../inspection/catalog';
-import { scan, type Scanned } from '../inspection/scan';
-import type { Finding, FindingPage } from './finding';
+import {
+  Catalog,
+  namespaceOfPath,
+  scan,
+  translated,
+  type ControlDependencies,
+  type Scanned,
+} from '../findings-surface';
+import type { Finding, FindingPage } from '../finding-contract';
 import { FindingList } from './finding-list';
 import { clipped } from './wording';
 
@@ -44,19 +48,17 @@ const MESSAGE_LENGTH_MAX = 1024;
 /** Computes the findings about workloads on each read, so a finding goes away with its cause. */
 export class WorkloadFindings {
   readonly #dependencies: ControlDependencies;
-  readonly #simulation: WorkloadJudge | undefined;
+  readonly #simulation: WorkloadJudge;
   readonly #catalog: Catalog;
 
-  constructor(dependencies: ControlDependencies, simulation: WorkloadJudge | undefined) {
+  constructor(dependencies: ControlDependencies, simulation: WorkloadJudge) {
     this.#dependencies = dependencies;
     this.#simulation = simulation;
     this.#catalog = new Catalog(dependencies);
   }
 
-  /** Empty without simulated workloads: no Pod runs then, and tests create partial objects. */
   async read(settleMs: number, signal: AbortSignal, withDeleted = false): Promise<FindingPage> {
     const list = new FindingList();
-    if (this.#simulation === undefined) return list.page();
     const { clock } = this.#dependencies;
     if (settleMs > 0) {
       const settling = childSignal(signal);

@@ -2,7 +2,7 @@
  * Classifies a write. It is a change, which explains some repetition by any client, or it is idle:
  * it changed nothing or only timestamps, or undid its own client's last change of the status.
  */
-import type { ObservedWrite } from '../../storage';
+import type { ObservedWrite } from '../findings-surface';
 import { changedFields } from './changed-fields';
 import { describeChange, digested, type DigestedChange } from './field-values';
 import type { Revert, Reverts } from './reverts';

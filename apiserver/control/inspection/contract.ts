@@ -6,12 +6,12 @@
  * without a token, and `GET /keelson/v1/ROUTE` with `Authorization: Bearer TOKEN`. Its CSP allows
  * same-origin scripts, styles and fetches and `data:` images; nothing inline.
  */
-import type { FindingPage } from '../findings/finding';
+import type { FindingPage } from '../finding-contract';
 import type { ContainerLog, LogQuery } from './log-contract';
 import type { StoreRoutes, UiTarget } from './store-contract';
 
 export type { Cell, StoreReport, UiTarget } from './store-contract';
-export type { Finding, FindingPage } from '../findings/finding';
+export type { Finding, FindingPage } from '../finding-contract';
 
 /** Each route's query parameters and response. An unknown parameter is a 400. */
 export interface InspectionRoutes extends StoreRoutes {

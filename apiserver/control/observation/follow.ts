@@ -12,8 +12,8 @@ import type { Json, KubernetesObject } from '../../machinery/object';
 import { badRequest, isApiError } from '../../machinery/status';
 import type { ControlDependencies } from '../dependencies';
 import { WAIT_TIMEOUT_MS } from '../faults/routes';
-import type { Finding } from '../findings/finding';
-import type { WorkloadFindings } from '../findings/workload-findings';
+import type { Finding } from '../finding-contract';
+import type { WorkloadFindings } from '../findings';
 import { integerQuery, requiredQuery } from '../query';
 import { resolveResource } from '../resource-names';
 import type { ControlRequest, ControlRoute } from '../route';
@@ -30,7 +30,9 @@ export type FollowEvent =
       readonly notReady?: readonly Finding[];
     };
 
-type FollowDependencies = ControlDependencies & { readonly workloads: WorkloadFindings };
+type FollowDependencies = ControlDependencies & {
+  readonly workloads: WorkloadFindings | undefined;
+};
 type Selection = Required<Pick<LoopbackRequest, 'path' | 'query'>>;
 
 const RELIST_PAUSE_MS = 20;
@@ -42,7 +44,7 @@ const EXPLAIN_MS_MAX = 1000;
 /** `GET follow`. */
 export function followRoute(
   dependencies: ControlDependencies,
-  workloads: WorkloadFindings,
+  workloads: WorkloadFindings | undefined,
 ): ControlRoute {
   return {
     method: 'GET',
@@ -122,6 +124,7 @@ async function notReady(
   { clock, workloads }: FollowDependencies,
   client: AbortSignal,
 ): Promise<{ readonly notReady?: readonly Finding[] }> {
+  if (workloads === undefined) return {};
   const { signal, end } = childSignal(client);
   const cancel = clock.after(EXPLAIN_MS_MAX, end);
   try {

@@ -1,7 +1,7 @@
 /** Warnings, findings and watches when a CRD's versions change. A scenario has the status codes. */
 import t, { type Test } from 'tap';
 import type { ApiServerOptions } from '../../api-server-options';
-import type { FindingPage } from '../../control/findings/finding';
+import type { FindingPage } from '../../control/finding-contract';
 import { startTestApi } from '../../test-support/test-api';
 import { versionWithSpec, widgetDefinition } from '../schema/test-support/definitions';
 

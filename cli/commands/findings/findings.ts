@@ -1,6 +1,6 @@
 /** `keelson findings`: reads a server's findings and prints them. */
 import type { FindingPage } from '../../../apiserver/control';
-import { CLIENT_KINDS } from '../../../apiserver/control/findings/finding';
+import { CLIENT_KINDS } from '../../../apiserver/control/finding-contract';
 import { ControlClient, type CallOptions } from '../../../admin/api/client';
 import type { ControlTarget } from '../../../setup/kubeconfig/control-target';
 import { formatFindings } from '../../../admin/api/format-findings';

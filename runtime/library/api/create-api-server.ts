@@ -19,7 +19,7 @@ import {
   systemRandom,
 } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
-import { simulatedWorkloads } from '../../../workloads';
+import type * as Workloads from '../../../workloads';
 import { readVersion, recordVersion } from '../../apiserver/stored-version';
 import { serviceAccountTokens } from './service-account-tokens';
 import { listen, type Endpoint, type EndpointOptions } from './listen';
@@ -125,7 +125,7 @@ function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions
     // Requests must not wait for a caller who moves its clock by hand.
     sliceClock: new RealClock(),
     isStoreInMemory: MEMORY_KVS.has(given.kv),
-    workloads: workloads ? simulatedWorkloads(workloads === true ? {} : workloads) : undefined,
+    workloads: workloads ? simulate(workloads === true ? {} : workloads) : undefined,
     https: given.https ?? new NodeHttpsClient(),
     random: given.random ?? systemRandom().random,
     logger: given.logger ?? nullLogger,
@@ -136,4 +136,8 @@ function withDefaults(given: CreateApiServerOptions): apiserver.ApiServerOptions
       given.authorizer ?? ((parts) => unionAuthorizer(mastersAuthorizer, rbacAuthorizer(parts))),
     admissionPlugins: given.admissionPlugins ?? ((parts) => standardPlugins(parts)),
   };
+}
+
+function simulate(options: Workloads.WorkloadOptions): apiserver.ApiServerOptions['workloads'] {
+  return (require('../../../workloads') as typeof Workloads).simulatedWorkloads(options);
 }

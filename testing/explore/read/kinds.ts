@@ -2,12 +2,12 @@
 import type { FeatureGates } from '../../../apiserver/features';
 import { objectsAt, textAt, textsAt, valueAt } from '../../../apiserver/machinery/fields';
 import type { KubernetesObject } from '../../../apiserver/machinery/object';
-import { builtinResources } from '../../../apiserver/registry';
 import {
+  builtinResources,
   loadBuiltinTypes,
   type BuiltinTypes,
   type StructuralSchema,
-} from '../../../apiserver/schema';
+} from '../../../apiserver/test-cluster-surface';
 import { readApiFile } from '../../../base/node';
 
 /** One version of a kind. */

@@ -5,7 +5,7 @@ import type {
   LoggedRequest,
   RequestPage,
   WatchStatus,
-} from '../../../apiserver/control';
+} from '../../../apiserver/test-cluster-surface';
 import { objectAt, objectsAt } from '../../../apiserver/machinery/fields';
 import { parseJson, stringifyJson } from '../../../apiserver/machinery/json';
 import { groupResourceName, type KubernetesObject } from '../../../apiserver/machinery/object';

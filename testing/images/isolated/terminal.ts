@@ -1,7 +1,7 @@
 /** Terminals for containers. `script` of util-linux opens one, and relays it to its own streams. */
 import { existsSync, lstatSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import type { TerminalSize } from '../../../apiserver/http';
+import type { TerminalSize } from '../../../apiserver/test-cluster-surface';
 import { quoteVerbatim } from '../../../base/encoding/shell';
 import { runWords, type Bubblewrap } from './pod-namespaces';
 

@@ -5,13 +5,13 @@
 import { Readable, type Duplex } from 'node:stream';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Container, Pod } from '../../../apiserver/controllers';
-import type { PodAccess } from '../../../apiserver/http';
 import type {
+  PodAccess,
   PodNetwork,
   ProcessControl,
   ProcessFilter,
   ProcessInfo,
-} from '../../../apiserver/workloads';
+} from '../../../apiserver/test-cluster-surface';
 import type { SimulationContext } from '../../context';
 import type { PodRuntime } from '../../pod-runtime';
 import type { ProcessLog } from '../log-text';

@@ -82,3 +82,9 @@ export interface FindingPage {
   /** The kinds of which there were more findings than the server keeps. */
   readonly truncated: readonly FindingKind[];
 }
+
+/** How many findings of each kind are kept. */
+export const FINDINGS_PER_KIND_MAX = 100;
+
+/** The `action` of an Event about a check that a cluster would have made, and that was skipped. */
+export const SKIP_CHECK = 'SkipCheck';
