@@ -3,7 +3,8 @@ export type { BytesInput, RangeInput, Target } from './keys';
 export { CLOSE_STEPS } from './close-steps';
 export type { Election, Leadership } from './election';
 export { LIFELONG_TTL_SECONDS } from '../limits';
-export type { Lease, LockTracker } from './lease';
+export type { Lease } from './lease';
+export type { LockTracker } from './leases';
 export type { Lock, LockOptions } from './lock';
 export type {
   DeleteOptions,

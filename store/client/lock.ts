@@ -22,7 +22,8 @@ import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS } from '../limits';
 import type { AbortableKvClient } from '../wire';
 import { asBuffer } from './buffers';
 import { toBytes } from './keys';
-import type { Leases, LockTracker, RenewedLease } from './lease';
+import type { RenewedLease } from './lease';
+import type { Leases, LockTracker } from './leases';
 import { INTEGER } from './options';
 import { retryUntilAborted } from './retry';
 

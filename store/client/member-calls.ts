@@ -7,7 +7,7 @@ import {
   STRING,
 } from '../../base/arguments/check-fields';
 import { abortable } from '../../base/async/abortable';
-import type { TransferResult } from '../kv';
+import type { TransferResult } from '../member-status';
 import type { MemberAddress, MemberList } from '../membership';
 import type { AbortableKvClient, EndpointStatus } from '../wire';
 import { ID, signalOf, type RequestOptions } from './options';

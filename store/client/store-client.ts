@@ -19,7 +19,6 @@ import type {
   LeaseTimeToLive,
   ListOptions,
   ListResult,
-  MemberStatus,
   Operation,
   OptimisticPutOptions,
   OptimisticResult,
@@ -29,6 +28,7 @@ import type {
   TxnResult,
   WatchOptions,
 } from '../kv';
+import type { MemberStatus } from '../member-status';
 import { leaseIdOf, Waiters, withoutNested } from '../lock';
 import type { AbortableKvClient, KvClient } from '../wire';
 import { keyValueOf, maybeKeyValueOf, optimisticResultOf, txnResultOf } from './buffers';
@@ -37,7 +37,8 @@ import { CLOSE_STEPS, type CloseSteps } from './close-steps';
 import { electionOf, type Election } from './election';
 import { toBytes, toDeleteTarget, type BytesInput, type RangeInput, type Target } from './keys';
 import { keepAlive, TIME_TO_LIVE_RULES, timeToLive } from './lease-calls';
-import { Leases, type Lease } from './lease';
+import type { Lease } from './lease';
+import { Leases } from './leases';
 import {
   acquire,
   findLoss,

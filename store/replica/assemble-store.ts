@@ -6,7 +6,7 @@ import { LinearizableRead, type LeaderLog, type Proposer } from '../../raft/serv
 import type { CommandBody, CommandResult } from '../command';
 import { isCorruption, type StoreError } from '../errors';
 import { WatchFeed } from '../feed';
-import type { MemberStatus, TransferResult } from '../kv';
+import type { MemberStatus, TransferResult } from '../member-status';
 import type { RequestLimits } from '../limits';
 import type { Membership } from '../membership';
 import { SESSIONS_MAX } from '../mvcc';

@@ -11,7 +11,8 @@ import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { KeelsonError } from '../../base/error';
 import { changeKey } from '../mvcc';
-import type { KeyValue, KvWatch, Revision, TransferResult, TxnKv, WatchEvent } from '../kv';
+import type { KeyValue, KvWatch, Revision, TxnKv, WatchEvent } from '../kv';
+import type { TransferResult } from '../member-status';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import { readWatch } from '../test-support/watch-reader';
 

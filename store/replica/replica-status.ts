@@ -1,6 +1,6 @@
 /** A replica's status, combined from Raft and its state. */
 import type { MemberId, RaftNode } from '../../raft';
-import type { MemberStatus, TransferResult } from '../kv';
+import type { MemberStatus, TransferResult } from '../member-status';
 import { SCHEMA_VERSION } from '../mvcc';
 import { databaseBytesOf } from './maintenance/fill-meter';
 import type { FoundingCheck } from './membership/founding-check';

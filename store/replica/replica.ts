@@ -22,7 +22,7 @@ import { isRejection, requireNotRejected, saveRejection } from '../../raft/servi
 import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
 import type { LogMarks } from '../founding';
-import type { MemberStatus } from '../kv';
+import type { MemberStatus } from '../member-status';
 import type { Membership } from '../membership';
 import { ANY_ORIGIN, MemberKeys, type Gap, type LeaderHealth, type ServedStore } from '../wire';
 import { DiskShortage } from './disk-shortage';

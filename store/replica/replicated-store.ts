@@ -4,8 +4,6 @@
  * the `Proposer`.
  */
 import { abortable } from '../../base/async/abortable';
-import { NO_ID, randomHexId } from '../../base/encoding/hex-id';
-import { hasCode } from '../../base/error';
 import type { Random } from '../../base/ports/random';
 import type { LinearizableRead } from '../../raft/service';
 import { complementOf, hasAlarm, shownAlarms, type Alarm } from '../alarm';
@@ -24,17 +22,16 @@ import type {
   LeaseRenewal,
   LeaseTimeToLive,
   ListResult,
-  MemberStatus,
   OptimisticPutOptions,
   OptimisticResult,
   ReadOptions,
   Revision,
-  TransferResult,
   Txn,
   TxnResult,
   WatchOptions,
 } from '../kv';
-import { checkLeaseId, checkLeaseTtl, type KeySelection } from '../lease';
+import type { MemberStatus, TransferResult } from '../member-status';
+import { checkLeaseId, type KeySelection } from '../lease';
 import { STORE_LIMITS, type RequestLimits } from '../limits';
 import type { Traced } from '../load/request-trace';
 import type { Membership } from '../membership';
@@ -56,6 +53,7 @@ import type { SizesPage, SizesRequest } from '../version-size';
 import type { Session, WriteAttempt } from '../write-id';
 import { LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-leases';
 import type { LeaseKeeper } from './leases/lease-keeper';
+import { grantLease, revokeLease } from './leases/lease-writes';
 import { retainedHistory } from './retained-history';
 import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
@@ -96,8 +94,6 @@ export interface ReplicatedStoreOptions {
   /** The user that commands are authorized for; absent for a trusted client. */
   readonly caller?: Caller;
 }
-
-const LEASE_ID_ATTEMPTS = 8;
 
 /** The store of one replica. */
 export class ReplicatedStore implements ServedStore {
@@ -185,53 +181,15 @@ export class ReplicatedStore implements ServedStore {
     return counted(txn, attempt, pick(result, 'txn').result);
   }
 
-  async grantLease(ttlSeconds: number, options: LeasedAttempt = {}): Promise<LeaseGrant> {
-    const { leaseId: chosen = NO_ID } = options;
-    refuse(checkLeaseTtl(ttlSeconds) ?? checkLeaseId(chosen));
-    const { random, leaseTtlSecondsMin } = this.#options;
-    const ttl = Math.max(ttlSeconds, leaseTtlSecondsMin);
-    for (let attempt = 1; ; attempt++) {
-      const leaseId = chosen === NO_ID ? randomHexId(random, 63) : chosen;
-      try {
-        const result = await this.#writes.submit(
-          { kind: 'leaseGrant', leaseId, ttlSeconds: ttl },
-          options,
-        );
-        const granted = pick(result, 'leaseGrant');
-        return {
-          revision: granted.revision,
-          leaseId: granted.leaseId,
-          ttlSeconds: granted.ttlSeconds,
-        };
-      } catch (error) {
-        // Retry a collision of random IDs. Repeated ones would mean a broken random source.
-        const isDrawn = chosen === NO_ID && hasCode(error, 'STORE_LEASE_EXISTS');
-        if (!isDrawn || attempt === LEASE_ID_ATTEMPTS) throw error;
-      }
-    }
+  grantLease(ttlSeconds: number, options: LeasedAttempt = {}): Promise<LeaseGrant> {
+    return grantLease(this.#writes, this.#options, ttlSeconds, options);
   }
 
-  async revokeLease(
+  revokeLease(
     leaseId: string,
     attempt: WriteAttempt = {},
   ): Promise<{ readonly revision: Revision }> {
-    refuse(checkLeaseId(leaseId));
-    const { leases } = this.#options;
-    const notRevoked = leases.revoking(leaseId);
-    try {
-      const { revision, deleted } = pick(
-        await this.#writes.submit({ kind: 'leaseRevoke', leaseId }, attempt),
-        'leaseRevoke',
-      );
-      attempt.trace?.deleted(deleted, revision, `lease ${leaseId}`);
-      // After a repeat, a lease under this id is one that was granted since.
-      notRevoked();
-      return { revision };
-    } catch (error) {
-      const isRejected = isStoreError(error) && error.outcome === 'none';
-      if (isRejected || hasCode(error, 'STORE_SESSION_EXPIRED')) notRevoked();
-      throw error;
-    }
+    return revokeLease(this.#writes, this.#options.leases, leaseId, attempt);
   }
 
   keepAliveLease(...asked: Parameters<ServedLeases['keepAliveLease']>): Promise<LeaseRenewal> {

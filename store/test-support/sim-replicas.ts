@@ -15,7 +15,7 @@ import {
 import { observeRebuilds } from './observe-rebuilds';
 import { RAFT_UP } from '../../raft';
 import { MemoryEngineSet } from '../engine';
-import type { MemberStatus } from '../kv';
+import type { MemberStatus } from '../member-status';
 import { Replica, type LeaseJournal, type ReplicaConfig } from '../replica';
 import { createKvClient, type AbortableKvClient } from '../wire';
 import { checkEveryStep } from '../../raft/test-support/check-every-step';

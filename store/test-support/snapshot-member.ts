@@ -10,7 +10,7 @@ import type { Entry, Index, MemberId, SnapshotMeta, Term } from '../../raft';
 import { simpleConfState } from '../../raft';
 import type { CommandBody } from '../command';
 import { MemoryEngineSet, type EngineSet } from '../engine';
-import type { MemberStatus, TransferResult } from '../kv';
+import type { MemberStatus, TransferResult } from '../member-status';
 import type { Membership } from '../membership';
 import { Applier } from '../replica/applier';
 import { assembleStore, type AssembledStore } from '../replica/assemble-store';

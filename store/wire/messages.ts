@@ -8,15 +8,14 @@ import type {
   KeyValue,
   LeaseList,
   LeaseTimeToLive,
-  MemberStatus,
   Revision,
   Selection,
-  TransferResult,
   Txn,
   TxnResult,
   WatchEvent,
   WatchFilter,
 } from '../kv';
+import type { MemberStatus, TransferResult } from '../member-status';
 import type { LoadReport } from '../load/load-monitor';
 import type { MemberAddress, MemberList } from '../membership';
 import type {

@@ -27,7 +27,6 @@ import type {
   LeaseTimeToLive,
   ListOptions,
   ListResult,
-  MemberStatus,
   OptimisticResult,
   ReadOptions,
   Revision,
@@ -36,6 +35,7 @@ import type {
   TxnResult,
   WatchOptions,
 } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import { checkLeaseId, checkLeaseTtl } from '../../lease';
 import { STORE_LIMITS } from '../../limits';
 import { checkKey, checkRequestBytes, checkTxn, isReadOnly, txnBytes } from '../../mvcc';

@@ -1,7 +1,7 @@
 /** A member of an etcd as `keelson status` shows it. */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Alarms } from '../../alarm';
-import type { MemberStatus } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import type { Maintenance, Of } from '../proto';
 
 /** etcd reports alarms as texts such as `memberID:1 alarm:NOSPACE`. */

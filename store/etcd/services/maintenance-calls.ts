@@ -1,7 +1,8 @@
 /** The `Maintenance` service: a member's status, alarms, hashes and snapshots. */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Alarm, AlarmKind } from '../../alarm';
-import type { MemberStatus, Revision, TransferReason } from '../../kv';
+import type { Revision } from '../../kv';
+import type { MemberStatus, TransferReason } from '../../member-status';
 import type { Access } from '../access';
 import { onServerStream, onUnary, type Implementation } from '../grpc';
 import { ALARM_ACTIONS, ALARM_TYPES, DOWNGRADE_ACTIONS, Maintenance, type Of } from '../proto';

@@ -1,7 +1,7 @@
 /** Each decision of a first start, on both sides of its boundary (S68). */
 import t from 'tap';
 import type { MemberFounding } from '../../founding';
-import type { MemberStatus } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import { founderIdOf } from '../membership/founder-id';
 import type { MemberAddress, MemberInfo } from '../../membership';
 import { decide } from './decide';

@@ -1,7 +1,7 @@
 /** What a member without data shows at its address, until it has an identity. */
 import type { Listener } from '../../../base/ports/network';
 import type { MemberFounding } from '../../founding';
-import type { MemberStatus } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import { newMemberId } from '../../member-id';
 import { serveStatusOnly } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';

@@ -1,7 +1,7 @@
 /** What a member without data knows of itself, sees of its peers, and concludes (S68). */
 import { assert } from '../../../base/assert';
 import type { LogMarks } from '../../founding';
-import type { MemberStatus } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import type { MemberAddress, MemberList } from '../../membership';
 
 /**

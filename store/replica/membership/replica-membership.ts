@@ -16,7 +16,7 @@ import {
 import { judgeChange, type MemberChange, type Proposer } from '../../../raft/service';
 import { encodeCommand, type CommandBody, type CommandResult } from '../../command';
 import { storeError } from '../../errors';
-import type { TransferResult } from '../../kv';
+import type { TransferResult } from '../../member-status';
 import type { MemberAddress, MemberInfo, MemberList, Membership } from '../../membership';
 import { checkRequestBytes } from '../../mvcc';
 import type { Configuration, MemberTable } from '../../state';

@@ -18,7 +18,7 @@ import { logSnapshotProgress, type SnapshotProgress } from '../../../base/snapsh
 import { readLogExtent, type LogExtent } from '../../../raft';
 import type { KvEngine } from '../../engine';
 import { isStoreError, storeError, type StoreError } from '../../errors';
-import type { MemberStatus } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import { importRecords, type RecordsImport } from '../../legacy';
 import {
   MEMBER_LOGIN,

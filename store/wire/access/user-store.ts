@@ -17,16 +17,15 @@ import type {
   LeaseList,
   LeaseRenewal,
   LeaseTimeToLive,
-  MemberStatus,
   OptimisticResult,
   ReadOptions,
   Revision,
-  TransferResult,
   Txn,
   TxnResult,
   WatchBatch,
   WatchOptions,
 } from '../../kv';
+import type { MemberStatus, TransferResult } from '../../member-status';
 import type { MemberList, Membership } from '../../membership';
 import { isReadOnly, type OnPart } from '../../mvcc';
 import type { RetainedHistory } from '../../retained';

@@ -1,7 +1,7 @@
 /** Asks one endpoint about itself or its cluster, on a connection of its own. */
 import type { Clock } from '../../../base/ports/clock';
 import type { Network } from '../../../base/ports/network';
-import type { MemberStatus } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import type { MemberList } from '../../membership';
 import { ClientConnection } from './client-connection';
 import type { ClientBody, ServerBody } from '../messages';

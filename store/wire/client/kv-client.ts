@@ -18,17 +18,16 @@ import type {
   LeaseTimeToLive,
   ListOptions,
   ListResult,
-  MemberStatus,
   OptimisticPutOptions,
   OptimisticResult,
   ReadOptions,
   Revision,
-  TransferResult,
   Txn,
   TxnKv,
   TxnResult,
   WatchOptions,
 } from '../../kv';
+import type { MemberStatus, TransferResult } from '../../member-status';
 import {
   clientAddressOf,
   type MemberAddress,

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../base/ports/clock';
 import { isStoreError } from '../../errors';
-import type { MemberStatus } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import { clientAddressOf, type Membership } from '../../membership';
 import type { ReplicaSelector } from './replica-selector';
 

@@ -12,6 +12,7 @@ import type { Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
 import { ClientConnection, type ClientConnectionOwner } from './client-connection';
+import { EndpointList } from './endpoint-list';
 import { knowsLeader } from './failover-rule';
 import { FailoverSearch } from './failover-search';
 import { ForeignEndpoints } from './foreign-endpoints';
@@ -75,15 +76,10 @@ export class ReplicaSelector implements ClientConnectionOwner {
   readonly #draining = new Set<ClientConnection>();
   readonly #search: FailoverSearch;
   readonly #foreign: ForeignEndpoints;
-  #endpoints: readonly string[];
-  /** The latest list of members, and the connection that it came from. */
-  #listed: { readonly addresses: readonly string[]; readonly by: ClientConnection } | undefined;
-  /** The endpoints that the search has dialled since a replica last knew a leader. */
-  readonly #searched = new Set<string>();
+  readonly #endpoints: EndpointList;
   #current: ClientConnection | undefined;
   #dialling: ClientConnection | undefined;
   #isDiallingStandby = false;
-  #next: number;
   /** Endpoints that have failed since the last stable connection. */
   #failures = 0;
   #clusterId: string | undefined;
@@ -99,10 +95,8 @@ export class ReplicaSelector implements ClientConnectionOwner {
     this.#options = options;
     this.#owner = owner;
     this.#foreign = new ForeignEndpoints(options.clock);
-    this.#endpoints = options.endpoints;
+    this.#endpoints = new EndpointList(options.endpoints, options.random);
     this.#clusterId = options.expectedClusterId;
-    // A random first endpoint spreads clients over the replicas.
-    this.#next = options.random.below(Math.max(1, options.endpoints.length));
     this.#search = new FailoverSearch({
       clock: options.clock,
       random: options.random,
@@ -135,8 +129,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
    */
   setMembers(addresses: readonly string[], by: ClientConnection): void {
     if (addresses.length === 0) return;
-    this.#listed = { addresses, by };
-    this.#addEndpoints(addresses);
+    this.#endpoints.addMembers(addresses, by);
   }
 
   /** Starts dialling, unless a connection exists or is being established. */
@@ -256,7 +249,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
   #noteRelease({ address, isIncompatible }: ClientConnection): void {
     if (isIncompatible) this.#incompatible.add(address);
     else this.#incompatible.delete(address);
-    const isHopeless = this.#endpoints.every((each) => this.#incompatible.has(each));
+    const isHopeless = this.#endpoints.all.every((each) => this.#incompatible.has(each));
     if (!isHopeless || this.#current !== undefined) return;
     // Later requests try all endpoints again, since they may have been upgraded.
     this.#incompatible.clear();
@@ -266,28 +259,23 @@ export class ReplicaSelector implements ClientConnectionOwner {
   #noteCluster({ address, isForeign }: ClientConnection): void {
     // An old member that still runs has no leader, and so no more events.
     if (this.#current?.hasLeader === true) return;
-    const endpoints = [...this.#endpoints, ...this.#options.endpoints];
+    const endpoints = [...this.#endpoints.all, ...this.#options.endpoints];
     if (!this.#foreign.noteFailure(address, isForeign, endpoints)) return;
     // Later watches wait again, since the cluster may be back by then.
     this.#foreign.reset();
     this.#owner.onReplaced(this.reason);
   }
 
-  #addEndpoints(addresses: readonly string[]): void {
-    this.#endpoints = [...new Set([...this.#endpoints, ...addresses])];
-  }
-
   #trustMembersOf(connection: ClientConnection): void {
-    this.#searched.clear();
     this.#foreign.reset();
-    if (this.#listed?.by === connection) this.#endpoints = this.#listed.addresses;
+    this.#endpoints.trustMembersOf(connection);
   }
 
   /** Counts a current replica without a leader too, which as a learner is no endpoint. */
   #searchableCount(): number {
     const current = this.#current;
-    if (current === undefined || current.hasLeader) return this.#endpoints.length;
-    return new Set([current.address, ...this.#endpoints]).size;
+    if (current === undefined || current.hasLeader) return this.#endpoints.all.length;
+    return new Set([current.address, ...this.#endpoints.all]).size;
   }
 
   /** Sends new requests elsewhere. Those in flight can still complete. */
@@ -298,12 +286,11 @@ export class ReplicaSelector implements ClientConnectionOwner {
 
   #dial(wanted?: string): void {
     const { network, clock } = this.#options;
-    const endpoints = this.#endpoints;
-    const address = wanted ?? endpoints[this.#next++ % endpoints.length];
+    const address = wanted ?? this.#endpoints.takeNext();
     if (address === undefined || this.#isClosed) return;
     const connection = new ClientConnection(network, address, this, this.#options.waitsForInput);
     this.#dialling = connection;
-    const rounds = Math.floor(this.#failures / endpoints.length);
+    const rounds = Math.floor(this.#failures / this.#endpoints.all.length);
     const timeoutMs = backoff(SELECTOR_TIMES.connectTimeoutMs, rounds);
     this.#cancelDial = timeOut(clock, timeoutMs, () => connection.close('no response'));
   }
@@ -318,7 +305,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
   /** The next endpoint at once, but a pause after each fruitless round of all of them. */
   #dialAgain(): void {
     const { clock, random } = this.#options;
-    const endpoints = this.#endpoints;
+    const endpoints = this.#endpoints.all;
     if (this.#isClosed || this.#current !== undefined) return;
     // A search for a leader may already be dialling, with its own timeout.
     if (this.#dialling !== undefined || !this.#owner.isWaiting()) return;
@@ -328,7 +315,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
       return;
     }
     // No discovered member is reachable, so fall back on the configured endpoints too.
-    this.#addEndpoints(this.#options.endpoints);
+    this.#endpoints.addConfigured();
     const limit = backoff(SELECTOR_TIMES.backoffMs, rounds);
     this.#cancelDial = clock.after(random.unit() * limit, () => {
       this.#cancelDial = undefined;
@@ -338,14 +325,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
 
   #dialStandby(): void {
     if (this.#dialling !== undefined || this.#cancelDial !== undefined) return;
-    const current = this.#current;
-    const isSearched = (address: string): boolean =>
-      address === current?.address || this.#searched.has(address);
-    // No member has helped, so the list of members may be out of date.
-    if (this.#endpoints.every(isSearched)) this.#addEndpoints(this.#options.endpoints);
-    const endpoints = this.#endpoints;
-    if (endpoints[this.#next % endpoints.length] === current?.address) this.#next += 1;
-    this.#searched.add(endpoints[this.#next % endpoints.length] as string);
+    this.#endpoints.prepareSearch(this.#current?.address);
     this.#dial();
     this.#isDiallingStandby = true;
   }

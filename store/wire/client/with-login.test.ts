@@ -12,7 +12,8 @@ import {
   withLogin,
   type AbortableKvClient,
 } from '..';
-import type { MemberStatus, Revision } from '../../kv';
+import type { Revision } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import { SimReplicas } from '../../test-support/sim-replicas';
 
 const LOGIN = { user: 'root', password: 'hunter2' };

@@ -5,7 +5,7 @@
  */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { Given } from '../../../base/protobuf';
-import type { MemberStatus, TransferReason, TransferResult } from '../../kv';
+import type { MemberStatus, TransferReason, TransferResult } from '../../member-status';
 import { clientAddressOf, type MemberList, type MemberRole } from '../../membership';
 import type * as proto from './generated/kv-wire';
 

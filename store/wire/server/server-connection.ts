@@ -18,20 +18,19 @@ import type { ClientMessage, ServerBody } from '../messages';
 import { splitResult } from '../result-parts';
 import { writeResponse } from '../codec/server-codec';
 import type { RequestStore } from './connection-access';
+import { ConnectionWatches } from './connection-watches';
 import { HeldResponses, resultDropped } from './held-responses';
 import { forScheme } from './link-origin';
 import { MessageScreen } from './message-screen';
 import { callMembership } from './member-calls';
 import { callRead, callRetained } from './read-calls';
-import type { RequestBody, WatchBody } from './request-body';
+import type { RequestBody } from './request-body';
 import { ServedSnapshot } from './served-snapshot';
 import { ServedTurns } from './served-turns';
 import type { ServerContext } from './server-context';
-import { ServerWatch, type WatchOutlet } from './server-watch';
+import type { WatchOutlet } from './server-watch';
 import { SplitResponses } from './split-responses';
 import { WatchOutbox, type WatchEvents } from './watch-outbox';
-import { WatchGuard } from './watch-guard';
-import type { WatchHandle, WatchSink } from './watch-source';
 import { callWrite } from './write-calls';
 import { expectStoreError, toWireFailure } from '../wire-failure';
 
@@ -42,7 +41,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   readonly #link: Link;
   readonly #context: ServerContext;
   readonly #cork: FrameCork;
-  readonly #watches = new Map<number, ServerWatch>();
+  readonly #watches: ConnectionWatches;
   readonly #snapshot: ServedSnapshot;
   readonly #outbox: WatchOutbox;
   readonly #memory: MemoryShare;
@@ -58,6 +57,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   constructor(link: Link, context: ServerContext) {
     this.#link = link;
     this.#context = context;
+    this.#watches = new ConnectionWatches(this, context);
     this.#screen = new MessageScreen(link, context);
     this.#snapshot = new ServedSnapshot(link);
     const close = (): void => {
@@ -103,8 +103,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   onClose(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const watch of this.#watches.values()) watch.close();
-    this.#watches.clear();
+    this.#watches.close();
     this.#memory.close();
     this.#snapshot.close();
     this.#turns.close();
@@ -118,8 +117,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#split.onDrain();
     this.#held.drain();
     this.#steer();
-    if (this.isCongested()) return;
-    for (const watch of [...this.#watches.values()]) watch.unblock();
+    if (!this.isCongested()) this.#watches.unblock();
   }
 
   /** Sends the current member list. */
@@ -167,7 +165,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   forget(watchId: number): void {
-    this.#watches.delete(watchId);
+    this.#watches.forget(watchId);
   }
 
   #receive(message: ClientMessage): void {
@@ -189,12 +187,10 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         this.write(id, { kind: 'pong' });
         return;
       case 'watch':
-        this.#openWatch(id, body);
+        this.#watches.open(id, body);
         return;
       case 'cancelWatch':
-        this.#watches.get(id)?.close();
-        this.#watches.delete(id);
-        this.write(id, { kind: 'watchEnded', failure: undefined });
+        this.#watches.cancel(id);
         return;
       case 'takeTurn':
         this.#turns.take(id, body);
@@ -206,9 +202,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         this.#turns.end(id);
         return;
       case 'credit':
-        return this.#watches.get(id)?.credit(body.bytes);
+        return this.#watches.credit(id, body.bytes);
       case 'progress': {
-        this.#askProgress(id, body.watchIds);
+        this.#watches.askProgress(id, body.watchIds);
         return;
       }
       default: {
@@ -333,59 +329,6 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     const { access, origin } = this.#context;
     const list = forScheme(access.shownMembers(all), origin);
     return { kind: 'members', list, ...(ticket !== undefined && { ticket }) };
-  }
-
-  #openWatch(id: number, body: WatchBody): void {
-    const { range, startRevision, filter, fragments } = body;
-    const trace = this.#context.load?.begin(body);
-    if (this.#watches.size >= WIRE_LIMITS.watchesPerConnectionMax) {
-      const message = `Too many watches: the connection already has ${this.#watches.size}`;
-      const failure = toWireFailure(storeError('STORE_OVERLOADED', message));
-      trace?.end(failure.code);
-      this.write(id, { kind: 'watchEnded', failure });
-      return;
-    }
-    const { store, access, gate } = this.#context;
-    const refusal = access.postponement(body);
-    if (refusal !== undefined) {
-      const failure = toWireFailure(storeError('STORE_STOPPED', refusal.message));
-      trace?.end(failure.code);
-      gate?.afterPause(() => {
-        this.sayGoodbye();
-        this.write(id, { kind: 'watchEnded', failure });
-      });
-      return;
-    }
-    const start = (startRevision === 0 ? store.localRevision() + 1 : startRevision) as Revision;
-    const watch = new ServerWatch(id, this, { fragments, trace });
-    // A watch whose id is used again could never be closed.
-    this.#watches.get(id)?.close();
-    this.#watches.set(id, watch);
-    const open = (sink: WatchSink): WatchHandle => {
-      trace?.openWatch();
-      // Written first: the store may offer while the watch is being opened.
-      this.write(id, { kind: 'watchStarted', startRevision: start });
-      return store.openWatch(range, start, sink, filter);
-    };
-    const onUndecided = ({ message }: StoreError): void => {
-      this.sayGoodbye();
-      watch.end(storeError('STORE_STOPPED', message));
-    };
-    const guarded = { range, startRevision: start, sink: watch, open, onUndecided };
-    watch.attach(access.user === undefined ? open(watch) : new WatchGuard(access.user, guarded));
-  }
-
-  #askProgress(id: number, watchIds: readonly number[]): void {
-    // One confirmation of the current revision serves all these watches.
-    void this.#context.store.currentRevision().then(
-      (revision) => {
-        for (const watchId of watchIds) this.#watches.get(watchId)?.progressAt(id, revision);
-      },
-      (error: unknown) => {
-        const failure = toWireFailure(expectStoreError(error));
-        this.write(id, { kind: 'failure', failure });
-      },
-    );
   }
 
   /** Applies backpressure: pauses reading while too many requests or bytes are pending. */

@@ -7,7 +7,7 @@ import type { Clock } from '../../../base/ports/clock';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import { RELEASE_NUMBER } from '../../../base/releases';
 import { storeError } from '../../errors';
-import type { MemberStatus } from '../../kv';
+import type { MemberStatus } from '../../member-status';
 import { readClientFrame } from '../codec/client-codec';
 import { FrameCork } from '../frame-cork';
 import { PROTOCOL_VERSION, type ClientMessage, type ServerBody } from '../messages';

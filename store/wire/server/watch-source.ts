@@ -22,13 +22,13 @@ import type {
   OptimisticResult,
   ReadOptions,
   Revision,
-  TransferResult,
   Txn,
   TxnKv,
   TxnResult,
   WatchBatch,
   WatchFilter,
 } from '../../kv';
+import type { TransferResult } from '../../member-status';
 import type { KeySelection } from '../../lease';
 import type { Membership } from '../../membership';
 import type { PickedPairs, WantedPairs } from '../../mvcc';

@@ -1,0 +1,104 @@
+/** The watches of one client connection, by the ID of the request that opened each. */
+import { storeError, type StoreError } from '../../errors';
+import type { Revision } from '../../kv';
+import { WIRE_LIMITS } from '../flow-control';
+import type { WatchBody } from './request-body';
+import type { ServerContext } from './server-context';
+import { ServerWatch, type WatchOutlet } from './server-watch';
+import { WatchGuard } from './watch-guard';
+import type { WatchHandle, WatchSink } from './watch-source';
+import { expectStoreError, toWireFailure } from '../wire-failure';
+
+interface Outlet extends WatchOutlet {
+  sayGoodbye(): void;
+}
+
+/** Opens, steers and closes a connection's watches. */
+export class ConnectionWatches {
+  readonly #outlet: Outlet;
+  readonly #context: ServerContext;
+  readonly #watches = new Map<number, ServerWatch>();
+
+  constructor(outlet: Outlet, context: ServerContext) {
+    this.#outlet = outlet;
+    this.#context = context;
+  }
+
+  open(id: number, body: WatchBody): void {
+    const { range, startRevision, filter, fragments } = body;
+    const trace = this.#context.load?.begin(body);
+    if (this.#watches.size >= WIRE_LIMITS.watchesPerConnectionMax) {
+      const message = `Too many watches: the connection already has ${this.#watches.size}`;
+      const failure = toWireFailure(storeError('STORE_OVERLOADED', message));
+      trace?.end(failure.code);
+      this.#outlet.write(id, { kind: 'watchEnded', failure });
+      return;
+    }
+    const { store, access, gate } = this.#context;
+    const refusal = access.postponement(body);
+    if (refusal !== undefined) {
+      const failure = toWireFailure(storeError('STORE_STOPPED', refusal.message));
+      trace?.end(failure.code);
+      gate?.afterPause(() => {
+        this.#outlet.sayGoodbye();
+        this.#outlet.write(id, { kind: 'watchEnded', failure });
+      });
+      return;
+    }
+    const start = (startRevision === 0 ? store.localRevision() + 1 : startRevision) as Revision;
+    const watch = new ServerWatch(id, this.#outlet, { fragments, trace });
+    // A watch whose id is used again could never be closed.
+    this.#watches.get(id)?.close();
+    this.#watches.set(id, watch);
+    const open = (sink: WatchSink): WatchHandle => {
+      trace?.openWatch();
+      // Written first: the store may offer while the watch is being opened.
+      this.#outlet.write(id, { kind: 'watchStarted', startRevision: start });
+      return store.openWatch(range, start, sink, filter);
+    };
+    const onUndecided = ({ message }: StoreError): void => {
+      this.#outlet.sayGoodbye();
+      watch.end(storeError('STORE_STOPPED', message));
+    };
+    const guarded = { range, startRevision: start, sink: watch, open, onUndecided };
+    watch.attach(access.user === undefined ? open(watch) : new WatchGuard(access.user, guarded));
+  }
+
+  askProgress(id: number, watchIds: readonly number[]): void {
+    // One confirmation of the current revision serves all these watches.
+    void this.#context.store.currentRevision().then(
+      (revision) => {
+        for (const watchId of watchIds) this.#watches.get(watchId)?.progressAt(id, revision);
+      },
+      (error: unknown) => {
+        const failure = toWireFailure(expectStoreError(error));
+        this.#outlet.write(id, { kind: 'failure', failure });
+      },
+    );
+  }
+
+  credit(id: number, bytes: number): void {
+    this.#watches.get(id)?.credit(bytes);
+  }
+
+  cancel(id: number): void {
+    this.#watches.get(id)?.close();
+    this.#watches.delete(id);
+    this.#outlet.write(id, { kind: 'watchEnded', failure: undefined });
+  }
+
+  /** Drops a watch that has ended by itself. */
+  forget(id: number): void {
+    this.#watches.delete(id);
+  }
+
+  /** Lets the watches send again, once the link has room. */
+  unblock(): void {
+    for (const watch of [...this.#watches.values()]) watch.unblock();
+  }
+
+  close(): void {
+    for (const watch of this.#watches.values()) watch.close();
+    this.#watches.clear();
+  }
+}
