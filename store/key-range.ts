@@ -57,6 +57,7 @@ export function countBelow<Item>(
   key: Uint8Array,
   keyOf: (item: Item) => Uint8Array,
 ): number {
+  // Not `firstWhere`, whose callback would add a tenth to a search that every transaction makes.
   let low = 0;
   let high = items.length;
   while (low < high) {

@@ -9,6 +9,7 @@
  * and each would otherwise examine the changes of all others.
  */
 import { assert } from '../../base/assert';
+import { firstWhere } from '../../base/collections/binary-search';
 import type { Revision } from '../../store/index';
 import type { CacheEntry } from './cache-entry';
 import type { ChangeEvent } from './change-event';
@@ -159,14 +160,7 @@ export class WatchHistory {
   }
 
   #firstAbove(revision: Revision): number {
-    let low = 0;
-    let high = this.#size;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#at(middle).revision <= revision) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstWhere(0, this.#size, (at) => this.#at(at).revision > revision);
   }
 
   #dropOldest(): void {

@@ -1,6 +1,7 @@
 /** Reads a backup's versions in key order: an index names each, and a list has its place. */
 import { setImmediate } from 'node:timers/promises';
 import { assert } from '../../base/assert';
+import { firstWhere } from '../../base/collections/binary-search';
 import { keyAfter } from '../../base/encoding/bytes';
 import type { EngineEntry } from '../../store/engine';
 import type { KeyRange } from '../../store/kv';
@@ -29,15 +30,11 @@ export class Places {
   }
 
   find({ main, sub }: Version): readonly [offset: number, length: number] {
-    let low = 0;
-    for (let high = this.#mains.length; low < high;) {
-      const at = (low + high) >>> 1;
-      const order = (this.#mains[at] as number) - main || (this.#subs[at] as number) - sub;
-      if (order < 0) low = at + 1;
-      else high = at;
-    }
-    assert(this.#mains[low] === main, 'each indexed version has a place', { main, sub });
-    return [this.#offsets[low] as number, this.#lengths[low] as number];
+    const order = (at: number): number =>
+      (this.#mains[at] as number) - main || (this.#subs[at] as number) - sub;
+    const at = firstWhere(0, this.#mains.length, (each) => order(each) >= 0);
+    assert(this.#mains[at] === main, 'each indexed version has a place', { main, sub });
+    return [this.#offsets[at] as number, this.#lengths[at] as number];
   }
 }
 

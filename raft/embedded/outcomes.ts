@@ -3,6 +3,7 @@
  * outcomes have the same state, if `apply` is otherwise deterministic.
  */
 import { isRecord } from '../../base/arguments/check-fields';
+import { firstWhere } from '../../base/collections/binary-search';
 
 /** What a member knows of its own outcomes. It is saved with each snapshot. */
 export interface Outcomes {
@@ -39,14 +40,7 @@ export function isOutcomeReport(value: unknown): value is OutcomeReport {
 
 /** The position in `throws` of the first index above `index`. */
 export function positionAfter(throws: readonly number[], index: number): number {
-  let low = 0;
-  let high = throws.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((throws[middle] ?? Infinity) > index) high = middle;
-    else low = middle + 1;
-  }
-  return low;
+  return firstWhere(0, throws.length, (at) => (throws[at] as number) > index);
 }
 
 /** The lowest index above `after` that is in only one of the lists; Infinity if there is none. */

@@ -2,6 +2,7 @@
  * Real-time order by revision (Herlihy, Wing 1990): a request that starts after any client has seen
  * a revision must not get an older one. The store reports its own order, so no search is needed.
  */
+import { firstWhere } from '../../../base/collections/binary-search';
 import type { HistoryRecord } from '../history/record';
 
 /** A client's observation of a revision. */
@@ -45,14 +46,9 @@ export class RealTimeOrder {
 
   /** The newest revision that any client had seen before `startMs`. */
   before(startMs: number): Sight | Nothing {
-    let low = 0;
-    let high = this.#sights.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#sights[middle] as Sight).atMs < startMs) low = middle + 1;
-      else high = middle;
-    }
-    return this.#sights[low - 1] ?? NOTHING;
+    const sights = this.#sights;
+    const next = firstWhere(0, sights.length, (at) => (sights[at] as Sight).atMs >= startMs);
+    return sights[next - 1] ?? NOTHING;
   }
   /** The newest revision that this client itself has seen. */
   ownBefore(client: string): Sight | Nothing {

@@ -11,6 +11,7 @@
  * Each value is written only once, so it identifies its write. Revisions order everything, so the
  * check needs only sorting and no search.
  */
+import { firstWhere } from '../../../base/collections/binary-search';
 
 /** The time span of a client's call; `endMs` is Infinity if the outcome is unknown. */
 interface Call {
@@ -227,14 +228,8 @@ function judgeRealTime(history: History, timeline: Timeline, problems: string[])
 
 function stateAt(timeline: Timeline, key: string, revision: number): KeyState | undefined {
   const steps = timeline.steps.get(key) ?? [];
-  let low = 0;
-  let high = steps.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((steps[middle]?.revision ?? 0) <= revision) low = middle + 1;
-    else high = middle;
-  }
-  return steps[low - 1]?.state;
+  const next = firstWhere(0, steps.length, (at) => (steps[at]?.revision ?? 0) > revision);
+  return steps[next - 1]?.state;
 }
 
 function show(state: KeyState | undefined): string {

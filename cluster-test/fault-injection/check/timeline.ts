@@ -3,6 +3,7 @@
  * it (S1, S31). All other client observations are compared with it. A change takes about 200 bytes,
  * so an hour at 1,000 writes per second needs 0.7 GB.
  */
+import { firstWhere } from '../../../base/collections/binary-search';
 import { coversKey, type EventRecord, type ReadRecord, type Selection } from '../history/record';
 
 /** A key's state from one revision up to the next. */
@@ -120,12 +121,5 @@ export function modRevisionOf(step: Step | undefined): number {
 
 /** The index of the first step after `revision` in an ascending list. */
 export function firstAbove(steps: readonly Step[], revision: number): number {
-  let low = 0;
-  let high = steps.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((steps[middle] as Step).revision <= revision) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstWhere(0, steps.length, (at) => (steps[at] as Step).revision > revision);
 }

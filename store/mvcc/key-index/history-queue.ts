@@ -5,6 +5,7 @@
  * jumps form a skew-binary list (Myers, 1983), so a search takes logarithmic time.
  */
 import { assert } from '../../../base/assert';
+import { firstWhere } from '../../../base/collections/binary-search';
 import type { Revision } from '../../kv';
 import type { ChangePosition } from '../change-record';
 
@@ -229,14 +230,7 @@ export class HistoryQueue {
 
   /** The first ID from which on `holds` is true, or the end. */
   #search(holds: (id: number) => boolean): number {
-    let low = this.#first;
-    let high = this.#end;
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if (holds(middle)) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return firstWhere(this.#first, this.#end, holds);
   }
 
   #bytesBefore(id: number): number {

@@ -90,6 +90,7 @@ export class KeyPage {
     if (shared < prefix.length) {
       return (key[shared] ?? -1) < (prefix[shared] as number) ? ~0 : ~this.length;
     }
+    // Not `firstWhere`: this stops at a match, and every read and write of a key runs it.
     let low = 0;
     let high = this.length;
     while (low < high) {

@@ -1,4 +1,5 @@
 /** Which tables LevelDB reads for a span of keys. */
+import { firstWhere } from '../../../../base/collections/binary-search';
 import type { LevelTable } from '../formats/manifest';
 
 /** Inclusive bounds as `bytesId` strings; no `last` means unbounded. */
@@ -24,24 +25,13 @@ export function inLevels(tables: Iterable<LevelTable>): LevelTable[][] {
  */
 export function tablesRead(level: readonly LevelTable[], span: ReadSpan): readonly LevelTable[] {
   const { first, last } = span;
-  const from = firstWhere(level, ({ largest }) => largest >= first);
-  const to = last === undefined ? level.length : firstWhere(level, ({ largest }) => largest > last);
+  const largest = (at: number): string => (level[at] as LevelTable).largest;
+  const from = firstWhere(0, level.length, (at) => largest(at) >= first);
+  const to = firstWhere(0, level.length, (at) => last !== undefined && largest(at) > last);
   return level.slice(from, to + 1);
 }
 
 function byKeys(a: LevelTable, b: LevelTable): number {
   if (a.largest === b.largest) return 0;
   return a.largest < b.largest ? -1 : 1;
-}
-
-/** A binary search. The level's length if no table passes. */
-function firstWhere(level: readonly LevelTable[], passes: (table: LevelTable) => boolean): number {
-  let low = 0;
-  let high = level.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (passes(level[middle] as LevelTable)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
