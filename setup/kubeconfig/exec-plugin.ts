@@ -1,9 +1,9 @@
 /** Runs the credential plugin of a kubeconfig's `exec` user (client.authentication.k8s.io). */
-import { basename, delimiter, resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { spawnSync } from '../../base/node/process/child-process';
+import { findProgram } from '../../base/node/process/find-program';
 import type { JsonObject } from '../../apiserver/machinery/object';
-import { isExecutable } from '../../base/node/process/is-executable';
 import { parseSection, type Section } from './section';
 
 /** A token, a client certificate with its key as PEM, or both. */
@@ -93,8 +93,10 @@ function isInteractive(exec: Section, apiVersion: string): boolean {
 }
 
 function run({ command, args, env, isInteractive, installHint }: Invocation): string {
-  // A plugin that only its own PATH has still runs, although kubectl would not find it.
-  const program = ('PATH' in env ? findProgram(command) : undefined) ?? command;
+  // client-go searches this process's PATH, and Node.js the plugin's own. A plugin that only its
+  // own PATH has still runs, although kubectl would not find it.
+  const found = 'PATH' in env ? findProgram(command, process.env['PATH']) : undefined;
+  const program = found ?? command;
   const { error, status, signal, stdout } = spawnSync(program, args, {
     env: { ...process.env, ...env },
     stdio: [isInteractive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
@@ -106,13 +108,6 @@ function run({ command, args, env, isInteractive, installHint }: Invocation): st
   }
   if (status !== 0) throw new Error(`it exited with ${String(status ?? signal)}`);
   return stdout;
-}
-
-/** Searches this process's PATH, as client-go does. Node.js would search the plugin's own. */
-function findProgram(command: string): string | undefined {
-  const folders = (process.env['PATH'] ?? '').split(delimiter);
-  const names = process.platform === 'win32' ? [command, `${command}.exe`] : [command];
-  return folders.flatMap((folder) => names.map((name) => resolve(folder, name))).find(isExecutable);
 }
 
 function readOutput(stdout: string, apiVersion: string): Issued {

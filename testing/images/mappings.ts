@@ -3,6 +3,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { basename, dirname, extname, resolve } from 'node:path';
 import { splitWords } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
+import { findProgram } from '../../base/node/process/find-program';
 import { isExecutable } from '../../base/node/process/is-executable';
 import { IMAGE_PATTERN } from '../../workloads';
 import type { Caller } from './environment';
@@ -72,11 +73,6 @@ export function bySpecificity(a: Mapping, b: Mapping): number {
   return measures.map((measure) => measure(a) - measure(b)).find((order) => order !== 0) ?? 0;
 }
 
-/** The absolute path of a program on the caller's `PATH`. */
-export function findOnPath(name: string, { searchPath }: Caller): string | undefined {
-  return searchPath.map((folder) => resolve(folder, name)).find(isExecutable);
-}
-
 /** Splits a command into words, unless it is one existing path that a shell has unquoted. */
 function wordsOf(command: string, cwd: string): readonly string[] {
   const isOnePath = command.includes('/') && statOf(resolve(cwd, command)) !== undefined;
@@ -89,7 +85,7 @@ function programOf(name: string, caller: Caller): string {
   if (name.startsWith('~')) throw new RangeError('"~" is not expanded here; use $HOME');
   const path = resolve(caller.cwd, name);
   if (!name.includes('/')) {
-    const found = findOnPath(name, caller);
+    const found = findProgram(name, caller.searchPath);
     if (found !== undefined) return found;
     const hint = statOf(path)?.isFile() === true ? `; for the file here, write ./${name}` : '';
     throw new RangeError(`"${name}" is not on PATH${hint}`);

@@ -136,6 +136,7 @@ function slotsToCover(isStartable: boolean): ReadonlySet<number> {
   return isStartable && fits ? all : new Set(open);
 }
 
+/** Predicts the system's own search. `which` knows neither the child's folder nor `noexec`. */
 function canStart(program: string, args: Words, { cwd, env = process.env }: Options): boolean {
   const directory = String(cwd ?? '.');
   const folders = program.includes('/') ? [''] : (env['PATH'] ?? DEFAULT_PATH).split(delimiter);

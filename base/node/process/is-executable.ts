@@ -1,4 +1,4 @@
-/** Recognizes a program on disk, for searches of PATH. */
+/** Recognizes a program on disk. */
 import { accessSync, constants, statSync } from 'node:fs';
 
 /** Whether `path` is a regular file that this process may execute. */

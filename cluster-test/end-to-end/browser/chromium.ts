@@ -1,13 +1,10 @@
 /** Drives the Chromium on PATH. */
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
 import { chromium, type Browser, type Locator, type Page } from 'playwright-core';
 import type { Test } from 'tap';
+import { findProgram } from '../../../base/node/process/find-program';
 
-const executablePath = (process.env['PATH'] ?? '')
-  .split(delimiter)
-  .flatMap((folder) => [join(folder, 'chromium'), join(folder, 'chromium-browser')])
-  .find((path) => existsSync(path));
+const { PATH } = process.env;
+const executablePath = findProgram('chromium', PATH) ?? findProgram('chromium-browser', PATH);
 
 /** The reason to skip a browser test, or false. */
 export const missingChromium = executablePath === undefined && 'not on PATH: chromium';

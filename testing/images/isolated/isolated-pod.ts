@@ -2,9 +2,9 @@
 import { chmodSync, lstatSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { findProgram } from '../../../base/node/process/find-program';
 import type { Caller } from '../environment';
 import type { Container, PodLevel, PodSetting, Started } from '../level';
-import { findOnPath } from '../mappings';
 import { Holder } from '../network/holder';
 import type { PodLink } from '../network/pod-link';
 import { Programs, shell } from '../network/programs';
@@ -40,8 +40,8 @@ export async function findBubblewrap(
   paths: readonly string[] = [],
 ): Promise<Bubblewrap> {
   if (process.platform !== 'linux') throw new Error('bubblewrap needs Linux');
-  const bwrap = findOnPath('bwrap', caller);
-  const nsenter = findOnPath('nsenter', caller);
+  const bwrap = findProgram('bwrap', caller.searchPath);
+  const nsenter = findProgram('nsenter', caller.searchPath);
   if (bwrap === undefined) throw new Error('bubblewrap is not installed');
   if (nsenter === undefined) throw new Error('nsenter, of util-linux, is not installed');
   const env = { PATH: ['/usr/bin', '/bin', ...caller.searchPath].join(delimiter) };

@@ -1,8 +1,9 @@
 /** The container of a mapped command, which sees this machine's files. */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { findProgram } from '../../../base/node/process/find-program';
 import { environmentOf, homeOf, type Caller } from '../environment';
-import { findOnPath, type Mapping } from '../mappings';
+import type { Mapping } from '../mappings';
 import { createBelow, isWithin, readInRoot } from '../paths';
 import { fileSystemOptions } from './file-system';
 import type { RealUsers } from './real-users';
@@ -69,10 +70,7 @@ export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipePart
 function withRealUser(recipe: Recipe, users: RealUsers, caller: Caller): Recipe {
   const real = { ...recipe, users, actsAsCaller: true, feigned: [] };
   if (recipe.user.uid === 0) return real;
-  const setpriv = findOnPath('setpriv', {
-    ...caller,
-    searchPath: ['/usr/bin', '/bin', ...caller.searchPath],
-  });
+  const setpriv = findProgram('setpriv', ['/usr/bin', '/bin', ...caller.searchPath]);
   return {
     ...real,
     user: { ...recipe.user, capabilities: [...OF_CALLER, 'SETPCAP'] },

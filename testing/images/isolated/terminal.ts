@@ -1,8 +1,8 @@
 /** Terminals for containers. `script` of util-linux opens one, and relays it to its own streams. */
-import { existsSync, lstatSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { lstatSync } from 'node:fs';
 import type { TerminalSize } from '../../../apiserver/test-cluster-surface';
 import { quoteVerbatim } from '../../../base/encoding/shell';
+import { findProgram } from '../../../base/node/process/find-program';
 import { runWords, type Bubblewrap } from './pod-namespaces';
 
 /**
@@ -18,7 +18,7 @@ export const NO_TERMINAL = 'A terminal needs the program script, of util-linux';
 
 /** Whether this machine can open terminals. */
 export function hasScript({ env }: Pick<Bubblewrap, 'env'>): boolean {
-  return env.PATH.split(delimiter).some((folder) => existsSync(join(folder, 'script')));
+  return findProgram('script', env.PATH) !== undefined;
 }
 
 /** The words that run a program of this machine on a new terminal. */

@@ -1,8 +1,8 @@
 /** The system's programs that build networks. */
 import { delimiter } from 'node:path';
 import { runToEnd } from '../../../base/node/process/child-process';
+import { findProgram } from '../../../base/node/process/find-program';
 import type { Caller } from '../environment';
-import { findOnPath } from '../mappings';
 
 /** Folders searched before `PATH`, which may lack them, and under npm may have another `nft`. */
 const SYSTEM_FOLDERS = ['/usr/sbin', '/sbin', '/usr/bin', '/bin'];
@@ -59,12 +59,12 @@ export class Programs {
     const searchPath = [...systemFolders, ...caller.searchPath];
     this.env = { PATH: searchPath.join(delimiter) };
     // The containers' bubblewrap, since the system's may not be allowed to make namespaces.
-    const bwrap = findOnPath('bwrap', caller) ?? 'bwrap';
+    const bwrap = findProgram('bwrap', caller.searchPath) ?? 'bwrap';
     const asRoot = caller.userNamespace ? [...caller.userNamespace, bwrap] : [bwrap, ...AS_ROOT];
     this.inNewNetwork = [...asRoot, ...NEW_NETWORK_OPTIONS];
     this.#containerNamespace = caller.containerNamespace;
     this.missing = Object.entries(PACKAGES)
-      .filter(([program]) => findOnPath(program, { ...caller, searchPath }) === undefined)
+      .filter(([program]) => findProgram(program, searchPath) === undefined)
       .map(([, name]) => name);
   }
 

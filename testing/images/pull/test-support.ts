@@ -1,11 +1,12 @@
 /** A real registry in a network namespace of its own, so that no tool can reach another. */
-import { execFile, spawn, spawnSync } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { quoteForShell } from '../../../base/encoding/shell';
+import { findProgram } from '../../../base/node/process/find-program';
 
 export const REGISTRY = 'localhost:5000';
 
@@ -16,9 +17,7 @@ const IS_ROOT = process.getuid?.() === 0;
 
 /** The reason to skip a test that needs these programs, or false. */
 export function lacking(...programs: readonly string[]): string | false {
-  const missing = programs.find(
-    (each) => spawnSync('sh', ['-c', `command -v ${each}`]).status !== 0,
-  );
+  const missing = programs.find((each) => findProgram(each, process.env['PATH']) === undefined);
   return missing !== undefined && `not on PATH: ${missing}`;
 }
 

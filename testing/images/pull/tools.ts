@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { splitWords } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
+import { findProgram } from '../../../base/node/process/find-program';
 import { fullName, repositoryOf } from '../archive/names';
 import { PLATFORM } from '../archive/platform';
 import type { Caller } from '../environment';
-import { findOnPath } from '../mappings';
 
 /** Runs the tool with more arguments. Resolves with its output, or rejects with its complaint. */
 export type RunTool = (args: readonly string[], kind: 'query' | 'download') => Promise<Buffer>;
@@ -81,7 +81,7 @@ export function saveArguments(words: readonly string[], image: string, file: str
 
 /** skopeo and crane come first: they change no image of the user's. Throws a `CommandError`. */
 export function choosePullTool(env: NodeJS.ProcessEnv, caller: Caller): PullTool {
-  const isOnPath = (name: string): boolean => findOnPath(name, caller) !== undefined;
+  const isOnPath = (name: string): boolean => findProgram(name, caller.searchPath) !== undefined;
   const names = Object.keys(DIALECTS).join(', ');
   const command =
     (env['KEELSON_PULL_TOOL'] || undefined) ??
@@ -91,7 +91,10 @@ export function choosePullTool(env: NodeJS.ProcessEnv, caller: Caller): PullTool
   if (command === undefined)
     throw new CommandError(`Pulling images needs one of ${names} on PATH.`);
   const [first = '', ...options] = splitWords(command);
-  const program = findOnPath(first.includes('/') ? resolve(caller.cwd, first) : first, caller);
+  const program = findProgram(
+    first.includes('/') ? resolve(caller.cwd, first) : first,
+    caller.searchPath,
+  );
   const name = [first, ...options]
     .map((word) => basename(word))
     .find((each) => Object.hasOwn(DIALECTS, each));
