@@ -229,6 +229,12 @@ t.test('tables line up', (t) => {
     ]),
     'name       role\nreplica-1  leader\n',
   );
+  const keys = ['key', '日本語', 'e\u0301', '🙂'];
+  t.equal(
+    renderTable(keys.map((key) => [key, '1'])),
+    'key     1\n日本語  1\ne\u0301       1\n🙂      1\n',
+    'by the columns that a character takes',
+  );
   t.end();
 });
 
