@@ -285,6 +285,9 @@ t.test('what kubectl has changed in the kubeconfig stays, and the rest is renewe
     t.match(now.users, [{ user: { 'client-key-data': btoa(String(port)) } }]);
     t.same([now.clusters.length, now.users.length], [1, 1]);
   }
+  writeFileSync(kubeconfig, `${read()}preferences: {\n`);
+  await write(3);
+  t.match(parse(read()), { contexts: [{ context: own }, mine] }, 'despite an invalid line');
   const former = { clusters: null, users: null, contexts: [{ name: 'keelson-apiserver-2' }] };
   const old = stringify({ ...former, 'current-context': 'keelson-apiserver-2' });
   for (const damage of ['', '{', 'apiVersion: v1', 'contexts: null', old]) {

@@ -188,7 +188,7 @@ t.test(
     const warnings: string[] = [];
     const warn = (text: string) => void warnings.push(text);
     const folder = t.testdir({
-      real: JSON.stringify(theirs),
+      real: `# a note\n\n${JSON.stringify(theirs)}`,
       link: t.fixture('symlink', 'real'),
       'link.lock': '',
     });
@@ -216,6 +216,7 @@ t.test(
     await files.remove('kind-a');
     await files.remove('kind-a');
     t.strictSame(content('real'), theirs);
+    t.match(readFileSync(join(folder, 'real'), 'utf8'), /^# a note$/m);
     t.notMatch(JSON.stringify(content('new/last')), 'kind-a');
     t.ok(lstatSync(join(folder, 'link')).isSymbolicLink());
     t.notOk(existsSync(join(folder, 'absent')));
