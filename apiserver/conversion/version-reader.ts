@@ -80,7 +80,7 @@ export class VersionReader {
   ): Promise<readonly StoredObject[]> {
     const results: StoredObject[] = [];
     const batches = await flow.run(this.#readKnown(sources, results), signal);
-    await inParallel(batches, Math.min(batches.length, CONCURRENT_BATCHES), (batch) =>
+    await inParallel(batches, CONCURRENT_BATCHES, (batch) =>
       this.#readBatch(batch, results, { signal, flow }),
     );
     return results;

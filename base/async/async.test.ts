@@ -1,4 +1,4 @@
-/** Child signals and shared deadlines. */
+/** Child signals, shared deadlines and parallel work. */
 import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
@@ -7,6 +7,7 @@ import { abortable, whenAborted } from './abortable';
 import { childSignal } from './child-signal';
 import { coalesced } from './coalesced';
 import { CommonDeadline } from './common-deadline';
+import { inParallel } from './in-parallel';
 
 t.test('AbortSignal.any sees a child end, and its parent abort', (t) => {
   const parent = new AbortController();
@@ -108,4 +109,26 @@ t.test('calls during a coalesced run share the next one', async (t) => {
   ends[1]!();
   await setImmediate();
   t.same([ended, ends.length], [[1, 2, 3], 2]);
+});
+
+t.test('parallel work starts no item after a failure, and waits for those that run', async (t) => {
+  const calls: PromiseWithResolvers<void>[] = [];
+  const outcomes: unknown[] = [];
+  void inParallel([...Array(9).keys()], 3, (item) => {
+    calls[item] = Promise.withResolvers();
+    return calls[item].promise;
+  }).catch((error: unknown) => outcomes.push(error));
+  await setImmediate();
+  t.equal(calls.length, 3);
+  calls[0]?.resolve();
+  await setImmediate();
+  t.equal(calls.length, 4);
+  const first = new Error('first');
+  calls[2]?.reject(first);
+  calls[1]?.reject(new Error('second'));
+  await setImmediate();
+  t.same(outcomes, [], 'the fourth call still runs');
+  calls[3]?.resolve();
+  await setImmediate();
+  t.same([calls.length, outcomes], [4, [first]]);
 });

@@ -1,4 +1,5 @@
 /** Runs all mutants in parallel. A killer that fails on the unmodified sources does not count. */
+import { inParallel } from '../../base/async/in-parallel';
 import { nameOf, run } from './kill';
 import type { Killer, Mutant } from './mutant';
 import { Workshop } from './workshop';
@@ -28,7 +29,7 @@ export async function kill(
     for (const each of mutants.flatMap((mutant) => mutant.killers)) killers.set(nameOf(each), each);
     const unfit = new Set<string>();
     const limits = new Map<string, number>();
-    await atOnce([...killers.values()], jobs, async (killer) => {
+    await inParallel([...killers.values()], jobs, async (killer) => {
       const { isKilled, seconds, what } = await run(sound, killer, SOUND_SECONDS_MAX);
       limits.set(nameOf(killer), HANG.factor * seconds + HANG.extraSeconds);
       if (!isKilled) return;
@@ -37,7 +38,7 @@ export async function kill(
     });
     say(`${killers.size - unfit.size} suites pass on the sound sources; ${mutants.length} mutants`);
     let survived = 0;
-    await atOnce(mutants, jobs, async (mutant) => {
+    await inParallel(mutants, jobs, async (mutant) => {
       const fit = mutant.killers.filter((killer) => !unfit.has(nameOf(killer)));
       if (!(await killOne(workshop, { ...mutant, killers: fit }, limits, say))) survived += 1;
     });
@@ -74,16 +75,4 @@ async function killOne(
   } finally {
     workshop.discard(place);
   }
-}
-
-async function atOnce<T>(
-  items: readonly T[],
-  jobs: number,
-  work: (item: T) => Promise<void>,
-): Promise<void> {
-  const left = [...items];
-  const worker = async (): Promise<void> => {
-    for (let item = left.shift(); item !== undefined; item = left.shift()) await work(item);
-  };
-  await Promise.all(Array.from({ length: jobs }, worker));
 }

@@ -58,7 +58,7 @@ export async function runQueue(
   const others = sharing.filter((file) => !isSensitive(file)).values();
   const neighbours = Math.min(1, jobs - 1);
   await Promise.all([
-    inParallel(others, neighbours, run),
+    neighbours > 0 && inParallel(others, neighbours, run),
     inParallel(sharing.filter(isSensitive), 1, run).then(() =>
       inParallel(others, jobs - neighbours, run),
     ),

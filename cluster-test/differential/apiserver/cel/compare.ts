@@ -1,4 +1,5 @@
 /** Sends generated CEL expressions to both servers, and compares the outcomes. */
+import pMap from 'p-map';
 import { SeededRandom } from '../../../../base/ports/random';
 import type { Server } from '../servers/server';
 import { allowanceFor } from './allowed-differences';
@@ -111,12 +112,9 @@ async function runAll(
     const sender = site === 'rule' ? ruleSender(client, SUBJECT) : policySender(client, site, kind);
     return batchesOf(sender, texts);
   });
-  const results: (readonly Evaluations[])[] = [];
-  const queue = batches.entries();
-  const work = async (): Promise<void> => {
-    for (const [i, [sender, batch]] of queue) results[i] = await send(sender, batch);
-  };
-  await Promise.all(Array.from({ length: BATCHES_AT_ONCE }, work));
+  const results = await pMap(batches, ([sender, batch]) => send(sender, batch), {
+    concurrency: BATCHES_AT_ONCE,
+  });
   return results.flat();
 }
 

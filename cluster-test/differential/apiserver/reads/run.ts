@@ -1,5 +1,6 @@
 /** Sends each case to all servers at once, and compares their outcomes with the real one's. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import pMap from 'p-map';
 import { allowanceFor, type Expected } from './allowed-differences';
 import type { Stream } from './connection';
 import { equivalentsOf, type Equivalent } from './equivalents';
@@ -164,20 +165,6 @@ async function compareList(subjects: Subjects, read: ReadCase): Promise<ReadResu
   return resultOf(read, outcomes, expected);
 }
 
-async function pooled(
-  reads: readonly ReadCase[],
-  width: number,
-  run: (read: ReadCase) => Promise<ReadResult>,
-): Promise<readonly ReadResult[]> {
-  const results: ReadResult[] = [];
-  const queue = reads.entries();
-  const work = async (): Promise<void> => {
-    for (const [i, read] of queue) results[i] = await run(read);
-  };
-  await Promise.all(Array.from({ length: width }, work));
-  return results;
-}
-
 /**
  * Repeats the watches that differed and had a short timeout, a few at a time. Among hundreds of
  * streams, any of the servers may reach a timeout of a second before it has sent its events.
@@ -191,7 +178,7 @@ async function repeatTimed(
   const due = results.filter(isDue).map(({ read }) => read);
   return [
     ...results.filter((each) => !isDue(each)),
-    ...(await pooled(due, REPEATS_AT_ONCE, watch)),
+    ...(await pMap(due, watch, { concurrency: REPEATS_AT_ONCE })),
   ];
 }
 
@@ -231,8 +218,11 @@ export async function runReads(
   const of = (...families: readonly ReadCase['family'][]): readonly ReadCase[] =>
     reads.filter(({ family }) => families.includes(family));
   return [
-    ...(await repeatTimed(await pooled(of('watches'), WATCHES_AT_ONCE, watch), watch)),
-    ...(await pooled(of('lists', 'labels', 'fields'), LISTS_AT_ONCE, list)),
+    ...(await repeatTimed(
+      await pMap(of('watches'), watch, { concurrency: WATCHES_AT_ONCE }),
+      watch,
+    )),
+    ...(await pMap(of('lists', 'labels', 'fields'), list, { concurrency: LISTS_AT_ONCE })),
     ...(await runLive(subjects, of('live watches'))),
   ];
 }

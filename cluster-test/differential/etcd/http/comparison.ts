@@ -1,4 +1,5 @@
 /** Sends the same plain HTTP requests to a member of keelson and of etcd, and compares them. */
+import { inParallel } from '../../../../base/async/in-parallel';
 import { SeededRandom } from '../../../../base/ports/random';
 import { etcdVersion } from '../etcd-oracle';
 import { unexplainedParts, type Exchange } from './differences';
@@ -37,28 +38,23 @@ export async function compareHttp(setup: Setup, options: HttpOptions): Promise<H
   ]);
   const statuses = new Set<number>();
   const differences = new Map<string, string>();
-  const remaining = requests.values();
-  const work = async (): Promise<void> => {
-    for (const request of remaining) {
-      const exchange = await ask(setup, members, request);
-      statuses.add(exchange.keelson.status);
-      const parts = unexplainedParts(exchange, version);
-      if (parts.length === 0) continue;
-      const { port, method, path, style, keelson, etcd } = exchange;
-      const found = parts
-        .map(
-          (part) => `${part} ${JSON.stringify(keelson[part])}, etcd ${JSON.stringify(etcd[part])}`,
-        )
-        .join('; ');
-      differences.set(
-        `${port} ${found}`,
-        `${setup}, ${port}: ${method} ${path} (${style}): ${found}`,
-      );
-    }
+  const compare = async (request: (typeof requests)[number]): Promise<void> => {
+    const exchange = await ask(setup, members, request);
+    statuses.add(exchange.keelson.status);
+    const parts = unexplainedParts(exchange, version);
+    if (parts.length === 0) return;
+    const { port, method, path, style, keelson, etcd } = exchange;
+    const found = parts
+      .map((part) => `${part} ${JSON.stringify(keelson[part])}, etcd ${JSON.stringify(etcd[part])}`)
+      .join('; ');
+    differences.set(
+      `${port} ${found}`,
+      `${setup}, ${port}: ${method} ${path} (${style}): ${found}`,
+    );
   };
   try {
-    const length = setup === 'no leader' ? CONCURRENCY.withoutLeader : CONCURRENCY.usual;
-    await Promise.all(Array.from({ length }, work));
+    const width = setup === 'no leader' ? CONCURRENCY.withoutLeader : CONCURRENCY.usual;
+    await inParallel(requests, width, compare);
   } finally {
     await Promise.all(members.map((member) => member.close()));
   }

@@ -80,7 +80,7 @@ export class ClaimStore {
   async claims(values: readonly string[], free?: ReadonlySet<string>): Promise<ClaimState[]> {
     const claims = values.map((value) => this.unclaimed(value));
     const unknown = [...values.entries()].filter(([, value]) => free?.has(value) !== true);
-    await inParallel(unknown, Math.min(unknown.length, READS_AT_ONCE), async ([i, value]) => {
+    await inParallel(unknown, READS_AT_ONCE, async ([i, value]) => {
       claims[i] = await this.claim(value);
     });
     return claims;
