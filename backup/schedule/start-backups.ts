@@ -47,7 +47,7 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
   const { bundleOf, clusterId } = cluster;
   // Read for each call, because members and certificates change.
   const access = async (): Promise<Pick<StoreAccess, 'network' | 'endpoints'>> => {
-    const { network, endpoints } = openStoreAccess({ dataDir: paths.root });
+    const { network, endpoints } = openStoreAccess({ dataDir: paths.root, program: 'backups' });
     // Another directory would lead to another cluster, whose data is no backup of this one.
     confirmOwnPath(paths.root);
     if (preferredEndpoint === undefined) return { network, endpoints };

@@ -47,6 +47,8 @@ export interface Link {
   readonly commonName?: string | undefined;
   /** The serial number of that certificate. */
   readonly serialNumber?: string | undefined;
+  /** For logs: what the dialler of an accepted link calls itself. It proves nothing. */
+  readonly program?: string | undefined;
   /** For logs: the other end's address. */
   readonly remoteAddress: string;
   /** Bytes accepted by `send` and not yet given to the system. */

@@ -53,7 +53,10 @@ function replicas(
   certificates: CertificateLoader,
   isBusy: () => boolean,
 ): ApiStorage {
-  const { network, endpoints } = openStoreAccess(options, certificates);
+  const { network, endpoints } = openStoreAccess(
+    { ...options, program: 'apiserver' },
+    certificates,
+  );
   const kv = createKvClient({
     network,
     clock,

@@ -14,6 +14,8 @@ import { withVerifiedLinks } from './verified-links';
 /** The trusted CAs, and the client's certificate if it has one. */
 type ClientFiles = Partial<TlsIdentity> & Pick<TlsIdentity, 'authority'>;
 
+type AccessOptions = StoreOptions & Pick<WsNetworkOptions, 'program'>;
+
 /** A way to the store. */
 export interface StoreAccess {
   readonly network: Network;
@@ -33,7 +35,7 @@ export interface StoreAccess {
  * the cluster of the directory, to that of `clusterId`, or else to the first that responds.
  */
 export function openStoreAccess(
-  options: StoreOptions & Pick<StoreAccess, 'clusterId'>,
+  options: AccessOptions & Pick<StoreAccess, 'clusterId'>,
   certificates: CertificateLoader = loadOnce,
 ): StoreAccess {
   const login = loginOf(options);
@@ -59,7 +61,7 @@ function loginOf({ user, password }: StoreOptions): { user: string; password: st
   return { user: name, password: rest.join(':') };
 }
 
-function accessByDirectory(options: StoreOptions, certificates: CertificateLoader): StoreAccess {
+function accessByDirectory(options: AccessOptions, certificates: CertificateLoader): StoreAccess {
   const paths = dataPaths(options.dataDir);
   const cluster = requireClusterFile(paths);
   if (cluster.storage === 'etcd') {
@@ -74,6 +76,7 @@ function accessByDirectory(options: StoreOptions, certificates: CertificateLoade
     names: [clientNameOf(cluster.clusterId)],
     peerName: peerNameOf(cluster.clusterId),
     redirects: redirectsOf(cluster),
+    program: options.program,
   });
   return {
     ...secured,
@@ -86,7 +89,7 @@ function accessByDirectory(options: StoreOptions, certificates: CertificateLoade
 
 /** An endpoint may be a URL. Members that the client learns of have the first one's scheme. */
 function accessByUrls(
-  options: StoreOptions,
+  options: AccessOptions,
   given: readonly string[],
   certificates: CertificateLoader,
 ): StoreAccess {
@@ -112,12 +115,13 @@ function accessByUrls(
 }
 
 function accessByEndpoints(
-  options: StoreOptions,
+  options: AccessOptions,
   endpoints: readonly string[],
   certificates: CertificateLoader,
 ): StoreAccess {
+  const { program } = options;
   if (options.insecurePlaintext === true) {
-    const network = new WsNetwork({ security: { kind: 'plaintext' } });
+    const network = new WsNetwork({ security: { kind: 'plaintext' }, program });
     return { network, endpoints, members: [] };
   }
   const { ca, cert, key, peerName } = options;
@@ -129,10 +133,14 @@ function accessByEndpoints(
   }
   const pair = cert !== undefined && key !== undefined && { certificate: cert, key };
   const files = { ...pair, authority: ca };
-  return { ...tlsNetwork(certificates, { files, names: [], peerName }), endpoints, members: [] };
+  return {
+    ...tlsNetwork(certificates, { files, names: [], peerName, program }),
+    endpoints,
+    members: [],
+  };
 }
 
-interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects'> {
+interface TlsNetworkOptions extends Pick<WsNetworkOptions, 'redirects' | 'program'> {
   readonly files: ClientFiles;
   /** Expected in the client's own certificate. */
   readonly names: readonly string[];

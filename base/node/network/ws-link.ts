@@ -70,6 +70,7 @@ export const CLOSE = {
 /** A link over a WebSocket that `WsNetwork` dialled or accepted, and monitors. */
 export class WsLink implements Link {
   readonly remoteAddress: string;
+  program: string | undefined;
   isClosedHere = false;
   onLocalClose: ((reason: CloseReason) => void) | undefined;
   readonly #webSocket: WebSocket;

@@ -349,3 +349,22 @@ t.test('the listener survives garbage on its port', async (t) => {
   }
   t.pass('still here');
 });
+
+t.test('an accepted link has the name that its dialler claims, if that is a word', async (t) => {
+  const security = { kind: 'plaintext' } as const;
+  const links: Link[] = [];
+  const ignore = { onFrame: () => undefined, onClose: () => undefined };
+  const listener = await new WsNetwork({ security }).listen('127.0.0.1:0', (link) => {
+    links.push(link);
+    return ignore;
+  });
+  t.teardown(() => listener.close());
+  for (const [index, program] of ['backups', 'a\tb', 'a'.repeat(21), undefined].entries()) {
+    new WsNetwork({ security, program }).dial(listener.address, 'kv', ignore);
+    await until('the link is accepted', () => links.length > index);
+  }
+  t.strictSame(
+    links.map(({ program }) => program),
+    ['backups', undefined, undefined, undefined],
+  );
+});

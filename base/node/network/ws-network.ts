@@ -80,10 +80,13 @@ export interface WsNetworkOptions {
   readonly connections?: ConnectionLimit | undefined;
   /** Who uses the port, if peers and clients do not share it. */
   readonly side?: 'peer' | 'client';
+  /** What dialled links call themselves: a word of up to 20 lower-case letters. */
+  readonly program?: string | undefined;
 }
 
 /** Marks a member's link in the clients' protocol, by which it forwards calls to the leader. */
 const PEER_HEADER = 'keelson-peer';
+const PROGRAM_HEADER = 'keelson-program';
 
 const SUBPROTOCOLS: Readonly<Record<Protocol, string>> = {
   raft: 'keelson-raft.v1',
@@ -112,6 +115,7 @@ export class WsNetwork implements Network {
   readonly #origins: Origins | undefined;
   readonly #connections: ConnectionLimit | undefined;
   readonly #side: WsNetworkOptions['side'];
+  readonly #program: string | undefined;
   readonly #sameUser: SameUserGuard | undefined;
   #secureContext: SecureContext | undefined;
   /** When the next trusted CA expires. Undefined until the CAs are first used. */
@@ -131,6 +135,7 @@ export class WsNetwork implements Network {
     this.#origins = options.origins;
     this.#connections = options.connections;
     this.#side = options.side;
+    this.#program = options.program;
     this.#redirects = options.redirects;
     this.#socketPath = options.socketPath;
     this.#checkDial = options.checkDial;
@@ -270,7 +275,10 @@ export class WsNetwork implements Network {
       followRedirects: false,
       autoPong: false,
       ...(protocol !== 'kv' && isHidden && { generateMask: leaveUnmasked }),
-      ...(this.#connections && { headers: { [PEER_HEADER]: '1' } }),
+      headers: {
+        ...(this.#connections && { [PEER_HEADER]: '1' }),
+        ...(this.#program !== undefined && { [PROGRAM_HEADER]: this.#program }),
+      },
       // The types of ws misdescribe `checkServerIdentity`, which it passes on to Node.
       ...(this.#clientTls() as Omit<ConnectionOptions, 'checkServerIdentity'>),
     });
@@ -320,6 +328,7 @@ export class WsNetwork implements Network {
     const protocol = PROTOCOLS.get(webSocket.protocol);
     const address = clientAddress(socket);
     const link = this.#link(webSocket, address, protocol ?? 'kv');
+    link.program = /^[a-z]{1,20}$/.exec(String(request.headers[PROGRAM_HEADER] ?? ''))?.[0];
     link.open(socket, undefined);
     const isPeer = this.#isPeer(link, protocol !== 'kv' || PEER_HEADER in request.headers);
     const isAdmitted = this.#connections?.admitsLink(socket, isPeer) ?? true;

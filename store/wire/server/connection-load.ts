@@ -17,7 +17,9 @@ export class ConnectionLoad {
   constructor(monitor: LoadMonitor, link: Link, access: ConnectionAccess) {
     this.#monitor = monitor;
     this.#access = access;
-    this.#client = { address: link.remoteAddress, user: link.commonName ?? '' };
+    // API servers, backups and commands share one certificate.
+    const names = [link.commonName, link.program && `(${link.program})`];
+    this.#client = { address: link.remoteAddress, user: names.filter(Boolean).join(' ') };
     access.onUser = (user) => (this.#client.user = user);
   }
 
