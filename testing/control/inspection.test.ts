@@ -245,6 +245,14 @@ t.test('the tree sums counts and sizes, and pages in key order', async (t) => {
     'y',
   ]);
   t.same(names((await page.get('tree', { resource: 'ns', search: 'a-' })).items), ['a-b']);
+  const around = (name: string, more = {}) =>
+    page.get('tree', { resource: 'secrets', limit: 1, around: name, ...more });
+  t.has(await around('a-b'), { items: [{ namespace: 'a-b' }], neighbours: { next: 'a' } });
+  t.has(await around('a'), { items: [{ namespace: 'a' }], neighbours: { previous: 'a-b' } });
+  for (const [name, shown] of Object.entries({ w: 'x', x: 'x', xx: 'y', y: 'y', z: 'y' })) {
+    t.same(names((await around(name, { namespace: 'a' })).items), [shown], name);
+  }
+  t.match((await around('secrets', { resource: '' })).items, [{ resource: 'secrets' }]);
 });
 
 t.test('an object names its owners and what blocks its deletion', async (t) => {

@@ -7,9 +7,11 @@
  * same-origin scripts, styles and fetches and `data:` images; nothing inline.
  */
 import type { FindingPage } from '../finding-contract';
+import type { ClusterReport } from './cluster-contract';
 import type { ContainerLog, LogQuery } from './log-contract';
 import type { StoreRoutes, UiTarget } from './store-contract';
 
+export type * from './cluster-contract';
 export type { Cell, StoreReport, UiTarget } from './store-contract';
 export type { Finding, FindingPage } from '../finding-contract';
 
@@ -185,6 +187,8 @@ export interface TreeQuery {
   readonly search?: string;
   /** The `next` of the previous page. */
   readonly after?: string;
+  /** Selects the page on which the child of this name is, or would be. */
+  readonly around?: string;
   /** 200 by default, 1,000 at most. */
   readonly limit?: number;
 }
@@ -207,6 +211,8 @@ export interface TreePage {
   readonly bytes: number;
   readonly items: readonly TreeNode[];
   readonly next?: string | undefined;
+  /** The names of the children just before and after this page, for `around`. */
+  readonly neighbours: Readonly<Partial<Record<'previous' | 'next', string>>>;
   /** For a search at the root. */
   readonly objects?: NameMatches;
 }
@@ -233,6 +239,12 @@ export interface ObjectDetail extends ObjectRef {
   readonly deletionTimestamp?: string | undefined;
   /** What its deletion waits for, or would wait for. */
   readonly blockers: readonly Blocker[];
+  /** The newest 20 of `eventCount` Events about it, each with the time when it last occurred. */
+  readonly events: readonly {
+    readonly timeMs?: number | undefined;
+    readonly event: InspectedObject;
+  }[];
+  readonly eventCount: number;
 }
 
 /** An owner reference. `resource` is empty if the kind is not stored here. */
@@ -346,51 +358,4 @@ export interface WatchStatus extends RequestSubject {
   /** Store revisions since the oldest undelivered event, including it; 0 if caught up. */
   readonly lagRevisions: number;
   readonly faults: readonly string[];
-}
-
-/** The store's members and this API server's writes. Needs no quorum; poll it once a second. */
-export interface ClusterReport {
-  /** `memory` has no members. */
-  readonly storage: 'keelson' | 'etcd' | 'memory';
-  readonly timeMs: number;
-  readonly members: readonly Member[];
-  /** The changes of term that polls of this route noticed, within the span of `writes`. */
-  readonly elections: readonly Election[];
-  /** A sample per completed second, for up to five minutes, oldest first. */
-  readonly writes: readonly WriteSample[];
-}
-
-/** A member of the store. */
-export type Member = { readonly name: string; readonly address: string } & (
-  | {
-      readonly reachable: true;
-      /** `leader`, `follower`, `preCandidate`, `candidate`, `learner` or `rebuilding`. */
-      readonly role: string;
-      readonly term: number;
-      readonly commitIndex: number;
-      readonly appliedIndex: number;
-      readonly revision: number;
-      readonly databaseBytes: number;
-      readonly hasLeader?: boolean;
-      readonly alarms?: readonly ('noSpace' | 'corrupt')[];
-    }
-  | { readonly reachable: false; readonly reason: string }
-);
-
-/** A new leader. */
-export interface Election {
-  readonly timeMs: number;
-  readonly term: number;
-  readonly leader: string;
-}
-
-/** The write requests that ended in one second, including those of keelson's controllers. */
-export interface WriteSample {
-  readonly timeMs: number;
-  readonly succeeded: number;
-  /** With a 5xx status. */
-  readonly failed: number;
-  /** Null without a write. */
-  readonly latencyMeanMs: number | null;
-  readonly latencyMaxMs: number | null;
 }

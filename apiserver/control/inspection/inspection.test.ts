@@ -11,7 +11,7 @@ import { Encryption, parseEncryptionConfig } from '../../storage';
 import { startTestApi } from '../../test-support/test-api';
 import { ChangeStream, type ChangeStreamOptions } from './change-stream';
 import { ClusterMonitor } from './cluster-monitor';
-import type { Change, Member } from './contract';
+import type { Change, Member, ObjectDetail } from './contract';
 import { writerEntry } from './field-manager';
 import { consume } from './revisions';
 import { WriteStats } from './write-stats';
@@ -36,6 +36,31 @@ t.test('encrypted values are decrypted, or reported if their key is gone', async
   encryption.use(keyConfig('new'));
   t.match(await history(), { items: [{ problem: '/registry/secrets/default/s' }] });
   t.match((await api.get('/keelson/v1/tree?resource=secrets')).json, { count: 1 });
+});
+
+t.test('an object has its own newest Events', async (t) => {
+  const api = await startTestApi(t, { withoutCache: true });
+  const subject = { metadata: { name: 'subject' } };
+  const { uid } = (await api.post('/api/v1/namespaces/default/configmaps', subject)).json.metadata;
+  const record = (name: string, second: number, about: object) =>
+    api.post('/api/v1/namespaces/default/events', {
+      metadata: { name },
+      involvedObject: { kind: 'ConfigMap', namespace: 'default', name: 'subject', ...about },
+      reason: name,
+      lastTimestamp: `2030-01-01T00:00:${second}Z`,
+    });
+  await record('newest', 50, {});
+  for (let index = 10; index < 31; index++) await record(`e${index}`, 10, { uid });
+  await record('predecessor', 59, { uid: 'earlier' });
+  await record('namesake', 59, { kind: 'Secret' });
+  await record('subject', 59, { name: 'another' });
+  const { json } = await api.get('/keelson/v1/object?resource=cm&name=subject');
+  const { events, eventCount } = json as unknown as ObjectDetail;
+  t.same([eventCount, events.length], [22, 20]);
+  t.has(events, [
+    { timeMs: Date.UTC(2030, 0, 1, 0, 0, 50), event: { reason: 'newest' } },
+    { event: { reason: 'e30' } },
+  ]);
 });
 
 t.test('an object that is written back is not dated by its first creation', async (t) => {

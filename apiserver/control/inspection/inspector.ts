@@ -11,6 +11,7 @@ import { ChangeStream } from './change-stream';
 import { readLog } from './container-log';
 import type { Change, ObjectDetail, ObjectHistory, ObjectPair, TreePage } from './contract';
 import { Deletions } from './deletions';
+import { findEvents } from './events';
 import { readHistory } from './history';
 import type { ContainerLog } from './log-contract';
 import { findContent, findDependents, findOwners } from './relations';
@@ -92,6 +93,7 @@ export class Inspector {
       namespace: query.get('namespace') ?? '',
       search: query.get('search') ?? '',
       after: query.get('after') ?? '',
+      around: query.get('around') ?? '',
       limit: rangeQuery(query, 'limit', PAGE_SIZES) ?? 200,
     });
   }
@@ -117,6 +119,7 @@ export class Inspector {
       dependentCount: dependents.all.count,
       deletionTimestamp: object.metadata.deletionTimestamp,
       blockers: blockersOf(object, dependents.blocking, await findContent(context, location)),
+      ...(await findEvents(context, resource.kind, object)),
     };
   }
 

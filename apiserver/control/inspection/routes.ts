@@ -36,7 +36,7 @@ export function inspectionRoutes(
     document('compare', [...OBJECT_QUERY, 'from', 'to']),
     document('object', OBJECT_QUERY),
     document('log', ['namespace', 'name', 'container', 'previous']),
-    document('tree', ['resource', 'namespace', 'search', 'after', 'limit']),
+    document('tree', ['resource', 'namespace', 'search', 'after', 'around', 'limit']),
     {
       method: 'GET',
       path: 'changes',

@@ -14,16 +14,27 @@ interface Totals {
   bytes: number;
 }
 
+interface Child {
+  readonly type: TreeNode['type'];
+  readonly resource: KvResource;
+  /** Empty for a resource, and ends with a slash for a namespace. */
+  readonly path: string;
+  readonly totals: Totals;
+}
+
 /** Takes all children in key order, and keeps one page of them. */
 class PageBuilder {
   readonly #query: Query;
-  readonly #items: TreeNode[] = [];
   readonly #totals: Totals = { count: 0, bytes: 0 };
-  #lastPosition = '';
-  #hasMore = false;
+  #children: Child[] = [];
+  #previous: Child | undefined;
+  #next: Child | undefined;
+  /** Whether the child that `around` names is still to come. */
+  #isSeeking: boolean;
 
   constructor(query: Query) {
     this.#query = query;
+    this.#isSeeking = query.around !== '';
   }
 
   matches(name: string): boolean {
@@ -31,22 +42,63 @@ class PageBuilder {
     return search === '' || name.toLowerCase().includes(search.toLowerCase());
   }
 
-  /** `path` is empty for a resource, and ends with a slash for a namespace. */
-  add(type: TreeNode['type'], resource: KvResource, path: string, totals: Totals): void {
-    this.#totals.count += totals.count;
-    this.#totals.bytes += totals.bytes;
-    const position = path || resource.keys.prefix;
-    if (this.#hasMore || comparePaths(position, this.#query.after) <= 0) return;
-    this.#hasMore = this.#items.length === this.#query.limit;
-    if (this.#hasMore) return;
-    this.#lastPosition = position;
-    this.#items.push({ type, key: keyOf(resource, path), ...refOf({ resource, path }), ...totals });
+  add(child: Child): void {
+    const { after, around, limit } = this.#query;
+    this.#totals.count += child.totals.count;
+    this.#totals.bytes += child.totals.bytes;
+    if (this.#next !== undefined) return;
+    if (comparePaths(positionOf(child), after) <= 0) {
+      this.#previous = child;
+      return;
+    }
+    if (this.#children.length === limit) {
+      if (!this.#isSeeking) {
+        this.#next = child;
+        return;
+      }
+      this.#previous = this.#children.at(-1);
+      this.#children = [];
+    }
+    this.#children.push(child);
+    this.#isSeeking &&= isBefore(child, around);
   }
 
   finish(key: string): TreePage {
-    const next = this.#hasMore ? this.#lastPosition : undefined;
-    return { key, ...this.#totals, items: this.#items, next };
+    const items = this.#children.map(({ type, resource, path, totals }) => ({
+      type,
+      key: keyOf(resource, path),
+      ...refOf({ resource, path }),
+      ...totals,
+    }));
+    const last = this.#children.at(-1);
+    const neighbours = {
+      ...(this.#previous && { previous: nameOf(this.#previous) }),
+      ...(this.#next && { next: nameOf(this.#next) }),
+    };
+    return {
+      key,
+      ...this.#totals,
+      items,
+      next: this.#next && last && positionOf(last),
+      neighbours,
+    };
   }
+}
+
+function positionOf({ resource, path }: Child): string {
+  return path || resource.keys.prefix;
+}
+
+function nameOf(child: Child): string {
+  const { resource, namespace, name } = refOf(child);
+  return name || namespace || resource;
+}
+
+/** Whether the child of this name can come later. Resources are not in the order of their names. */
+function isBefore(child: Child, name: string): boolean {
+  if (child.type === 'resource') return nameOf(child) !== name;
+  if (child.type === 'namespace') return comparePaths(child.path, `${name}/`) < 0;
+  return comparePaths(nameOfPath(child.path), name) < 0;
 }
 
 /** One page of one level. */
@@ -66,7 +118,8 @@ export async function readTree(context: ScanContext, query: Query): Promise<Tree
     await addNamespaces(context, resource, page);
   } else {
     await scan(context, { resource, namespace }, ({ path, jsonLength: bytes }) => {
-      if (page.matches(nameOfPath(path))) page.add('object', resource, path, { count: 1, bytes });
+      if (!page.matches(nameOfPath(path))) return;
+      page.add({ type: 'object', resource, path, totals: { count: 1, bytes } });
     });
   }
   return page.finish(keyOf(resource, namespace));
@@ -82,7 +135,7 @@ async function addResources(context: ScanContext, page: PageBuilder): Promise<vo
       totals.count += 1;
       totals.bytes += jsonLength;
     });
-    page.add('resource', resource, '', totals);
+    page.add({ type: 'resource', resource, path: '', totals });
   }
 }
 
@@ -98,7 +151,8 @@ async function addNamespaces(
     namespaces.set(namespace, { count: count + 1, bytes: bytes + jsonLength });
   });
   for (const [namespace, totals] of namespaces) {
-    if (page.matches(namespace)) page.add('namespace', resource, `${namespace}/`, totals);
+    if (!page.matches(namespace)) continue;
+    page.add({ type: 'namespace', resource, path: `${namespace}/`, totals });
   }
 }
 
