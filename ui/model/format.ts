@@ -1,5 +1,9 @@
 /** Numbers, times and names for display. */
-import type { Change, FieldManager } from '../../apiserver/control/inspection/contract';
+import type {
+  Change,
+  FieldManager,
+  InspectedObject,
+} from '../../apiserver/control/inspection/contract';
 
 const COUNT = new Intl.NumberFormat('en');
 const MEASURE = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
@@ -56,12 +60,22 @@ export function formatWriter({ manager, author }: Pick<Change, 'manager' | 'auth
   return [program, author?.user].filter(Boolean).join(' as ');
 }
 
-/** What an Event says; undefined for other resources. Both Event APIs store the core form. */
+interface EventSummary {
+  readonly reason: string;
+  readonly message: string;
+  readonly isWarning: boolean;
+}
+
+/** What a changed Event says; undefined for other resources. */
 export function eventSummary(
   change: Pick<Change, 'resource' | 'object' | 'previous'>,
-): { reason: string; message: string; isWarning: boolean } | undefined {
+): EventSummary | undefined {
   const event = change.object ?? change.previous;
-  if (change.resource !== 'events' || event === undefined) return undefined;
+  return change.resource === 'events' && event !== undefined ? describeEvent(event) : undefined;
+}
+
+/** Both Event APIs store the core form. */
+export function describeEvent(event: InspectedObject): EventSummary {
   const text = (value: unknown): string => (typeof value === 'string' ? value : '');
   const count = Number((event['series'] as typeof event | undefined)?.['count'] ?? event['count']);
   return {

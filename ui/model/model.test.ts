@@ -4,12 +4,14 @@ import type { LoggedRequest, Member, TreeNode } from '../../apiserver/control/in
 import { ChangeReader, changesQuery } from './change-log';
 import { clusterProblem, currentLeader, lagOf } from './cluster-health';
 import { appendToFeed, EMPTY_FEED, FEED_LIMITS } from './feed';
+import { changedWords, foldLine } from './line-diff';
 import { yamlLines } from './object-yaml';
+import { podStatus } from './pod-status';
 import { appendRequests } from './request-log';
 import { selectRevisions } from './revision-range';
 import { formatRoute, parseRoute, queryString } from './route';
 import { routeAfterClick } from './tree-path';
-import { changedPaths, changedWords, diffYaml } from './yaml-diff';
+import { changedPaths, diffYaml } from './yaml-diff';
 
 function diff(before: Record<string, unknown>, after: typeof before, showsBookkeeping = false) {
   const lines = diffYaml(yamlLines(before, showsBookkeeping), yamlLines(after, showsBookkeeping));
@@ -78,12 +80,75 @@ t.test('a diff shows the path to a change and names its list item', (t) => {
   ]);
   const words = diffYaml(['image: web:1'], ['image: web:2']).flatMap(changedWords);
   t.same(
-    words.filter(({ isChanged }) => isChanged).map(({ text }) => text),
+    words.filter(({ isChanged, text }) => isChanged && text !== '').map(({ text }) => text),
     ['1', '2'],
   );
   t.same(diff({ a: { x: 1 }, b: 2 }, { a: { x: 1, z: 3 } }), [' a:', '-b: 2', '+  z: 3']);
   const script = (last: string) => ({ run: `a\n\n${last}\n` });
   t.same(diff(script('b'), script('c')), [' run: |', '-  b', '+  c']);
+  t.end();
+});
+
+t.test('a long line is folded around its changes', (t) => {
+  const shown = (before: string[], after: string[]) =>
+    diffYaml(before, after).map((line) => {
+      const spans = foldLine(changedWords(line));
+      t.equal(spans.map(({ text }) => text).join(''), line.text);
+      t.ok(spans.every(({ text }) => !/\p{Surrogate}/u.test(text)));
+      return spans
+        .map(({ text, isChanged, isFolded }) =>
+          isFolded ? '…' : isChanged && text ? `[${text}]` : text,
+        )
+        .join('');
+    });
+  const pad = 'word '.repeat(200);
+  t.match(shown([`k: ${pad}old ${pad}one ${pad}`], [`k: ${pad}new ${pad}two ${pad}`]), [
+    /^k: [^…]{57}…[^…]{60}\[old\][^…]{60}…[^…]{60}\[one\][^…]{60}…$/,
+    /^k: .*….*\[new\].*….*\[two\].*…$/,
+  ]);
+  t.match(shown([`${pad}a b`], [`${pad}a more b`]), [/….* a b$/, /….* a \[more \]b$/], 'inserted');
+  const hex = 'f'.repeat(1000);
+  t.match(shown([`${hex}0${hex}`], [`${hex}1${hex}`]), [/…f+\[0\]f+…/, /…f+\[1\]f+…/], 'in a word');
+  const faces = `x${'😀'.repeat(400)}`;
+  t.match(shown([`${faces}😀.${faces}`], [`${faces}😁.${faces}`]), [/\[😀\]/, /\[😁\]/]);
+  t.match(shown([`${pad}${'a '.repeat(900)}`], [`${pad}${'b '.repeat(900)}`])[1], /word \[b b .*…/);
+  const others = Array.from({ length: 30 }, (_, index) => `a${index}: 1`);
+  const uneven = shown([`gone: ${hex}`, `k: ${pad}old`], [...others, `k: ${pad}new`]);
+  t.match([uneven[1], uneven.at(-1)], [/\[old\]$/, /\[new\]$/], 'beside other changed lines');
+  t.match(shown([], [pad]), [/^[^…]{500}…$/]);
+  t.end();
+});
+
+t.test('a Pod is explained by its own reason, its first unmet step, and its containers', (t) => {
+  const explain = (status: object, spec: object = { nodeName: 'n' }) => {
+    const { phase, reasons, containers } = podStatus({ spec, status });
+    return [phase, ...reasons, ...containers].map((it) => `${it.tone} ${it.label}: ${it.message}`);
+  };
+  const unmet = (type: string) => ({ type, status: 'False', reason: `Not${type}`, message: 'm' });
+  t.same(explain({}, {}), ['warn Pending: ', 'warn : No scheduler has given it a Node.']);
+  t.same(explain({ phase: 'Pending', conditions: [unmet('Ready'), unmet('Initialized')] }), [
+    'warn Pending: on n',
+    'warn NotInitialized: m',
+  ]);
+  const conditions = [unmet('Ready')];
+  t.same(explain({ phase: 'Failed', reason: 'Evicted', message: 'no memory', conditions }), [
+    'bad Failed: on n',
+    'warn Evicted: no memory',
+  ]);
+  t.same(explain({ phase: 'Succeeded', conditions }), ['good Succeeded: on n']);
+  const terminated = { reason: 'OOMKilled', exitCode: 137 };
+  const waiting = { reason: 'CrashLoopBackOff', message: 'back-off' };
+  const containerStatuses = [
+    { name: 'a', state: { waiting }, lastState: { terminated }, restartCount: 2 },
+    { name: 'b', state: { terminated } },
+    { name: 'c', state: { running: {} }, ready: false },
+  ];
+  t.same(explain({ phase: 'Running', containerStatuses }), [
+    'warn Running: Not Ready, on n',
+    'warn CrashLoopBackOff: back-off · 2 restarts · last OOMKilled, exit code 137',
+    'bad OOMKilled: exit code 137',
+    'warn Running: not ready',
+  ]);
   t.end();
 });
 
@@ -126,8 +191,8 @@ t.test('a click in the tree drops the state below the node', (t) => {
   const route = parseRoute('#/objects?resource=pods&namespace=a&name=x&findName=x&to=4');
   const click = (type: string, namespace = '', name = '') =>
     formatRoute(routeAfterClick({ type, resource: 'pods', namespace, name } as TreeNode, route));
-  t.equal(click('resource'), '#/objects');
-  t.equal(click('namespace', 'a'), '#/objects?resource=pods');
+  t.equal(click('resource'), '#/objects?atResource=pods');
+  t.equal(click('namespace', 'a'), '#/objects?resource=pods&atNamespace=a');
   t.equal(click('namespace', 'b'), '#/objects?resource=pods&namespace=b');
   t.equal(click('object', 'a', 'x2'), '#/objects?resource=pods&namespace=a&name=x2&findName=x');
   t.end();

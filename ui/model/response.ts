@@ -15,6 +15,11 @@ export class RouteError extends Error {
   get isDisconnect(): boolean {
     return [0, 401, 502].includes(this.code);
   }
+
+  /** Whether the same call may succeed later, as when the store has a quorum again. */
+  get isTemporary(): boolean {
+    return this.isDisconnect || this.code >= 500;
+  }
 }
 
 /** Keeps 64-bit integers exact, as bigints, if the engine gives a reviver the source text. */

@@ -1,11 +1,26 @@
 /** Decides which two revisions of an object to compare. */
-import type { Change } from '../../apiserver/control/inspection/contract';
+import type { Change, ObjectHistory } from '../../apiserver/control/inspection/contract';
 import { parseRevision, type Route } from './route';
 
 /** Equal ends select one state. */
 export interface RevisionRange {
   readonly from: number;
   readonly to: number;
+}
+
+/** The revisions that the route selects on newer and on older pages of a history, newest first. */
+export function selectedElsewhere(
+  { items, next }: Pick<ObjectHistory, 'items' | 'next'>,
+  route: Pick<Route, 'before' | 'from' | 'to'>,
+): Record<'newer' | 'older', number[]> {
+  const ends = new Set([route.from, route.to].flatMap((text) => parseRevision(text) ?? []));
+  const selected = [...ends].sort((a, b) => b - a);
+  const before = parseRevision(route.before) ?? Infinity;
+  const oldest = next === undefined ? 0 : (items[0]?.revision ?? next);
+  return {
+    newer: selected.filter((revision) => revision >= before),
+    older: selected.filter((revision) => revision < oldest),
+  };
 }
 
 /** `to` defaults to the newest of `changes` (given oldest first), and `from` to the one before. */

@@ -24,6 +24,9 @@ const PARAMETERS = [
   'findResource',
   'findNamespace',
   'findName',
+  'atResource',
+  'atNamespace',
+  'atName',
   'tab',
   'container',
   'previous',
@@ -32,6 +35,8 @@ const PARAMETERS = [
   'to',
   'search',
   'outcome',
+  'prefix',
+  'separator',
 ] as const;
 
 /** The name of a URL parameter. */

@@ -2,6 +2,13 @@
 import type { TreeNode } from '../../apiserver/control/inspection/contract';
 import type { Route } from './route';
 
+/** The parameters of each level: its selected child, its filter, and a child on its page. */
+export const LEVELS = {
+  resource: { selected: 'resource', filter: 'findResource', page: 'atResource' },
+  namespace: { selected: 'namespace', filter: 'findNamespace', page: 'atNamespace' },
+  object: { selected: 'name', filter: 'findName', page: 'atName' },
+} as const;
+
 /** The node's own segment of the path. */
 export function labelOf({ resource, namespace, name }: TreeNode): string {
   return name || namespace || resource;
@@ -16,9 +23,12 @@ export function isOnPath(node: TreeNode, route: Route): boolean {
 /** Selects an object, or opens or closes a branch. State that was below the node is dropped. */
 export function routeAfterClick(node: TreeNode, route: Route): Route {
   const { type, resource, namespace, name } = node;
-  const selected = { ...route, resource, namespace, name, before: '', from: '', to: '' };
+  const cleared = { before: '', from: '', to: '', atResource: '', atNamespace: '', atName: '' };
+  const selected = { ...route, resource, namespace, name, ...cleared };
   if (type === 'object') return selected;
   const findNamespace = type === 'resource' ? '' : route.findNamespace;
   const opened = { ...selected, findNamespace, findName: '' };
-  return isOnPath(node, route) ? { ...opened, [type]: '' } : opened;
+  if (!isOnPath(node, route)) return opened;
+  // Without a selection, the level would return to its first page.
+  return { ...opened, [type]: '', [LEVELS[type].page]: labelOf(node) };
 }

@@ -1,22 +1,11 @@
 /** A line diff of YAML whose context is the path to each change, not the neighbouring lines. */
-import { diffArrays, diffWordsWithSpace } from 'diff';
-
-export interface DiffLine {
-  readonly kind: 'same' | 'added' | 'removed';
-  readonly text: string;
-  /** The line that it replaces, or that replaces it. */
-  readonly counterpart?: string | undefined;
-}
-
-/** A part of a line. */
-export interface Span {
-  readonly text: string;
-  readonly isChanged: boolean;
-}
+import { diffArrays } from 'diff';
+import { commonEnds, LINE_LENGTH_MAX, type DiffLine } from './line-diff';
 
 /** A minimal diff takes quadratic time. Beyond this many edits, all is shown as replaced. */
 const LINE_EDITS_MAX = 1000;
-const WORD_EDITS_MAX = 20;
+/** How far from its own position, in long lines, a long line looks for its counterpart. */
+const PAIRING_DISTANCE_MAX = 8;
 
 /** All lines of both sides. */
 export function diffYaml(before: string[], after: string[]): DiffLine[] {
@@ -27,12 +16,33 @@ export function diffYaml(before: string[], after: string[]): DiffLine[] {
   return parts.flatMap(({ value, added, removed }, index): DiffLine[] => {
     if (!added && !removed) return value.map((text) => ({ kind: 'same', text }));
     const other = parts[added ? index - 1 : index + 1];
-    const isPaired = other?.value.length === value.length && (other.added || other.removed);
-    return value.map((text, line) => ({
-      kind: added ? 'added' : 'removed',
-      text,
-      counterpart: isPaired ? other.value[line] : undefined,
-    }));
+    const counterparts = pair(value, other?.added || other?.removed ? other.value : []);
+    const kind = added ? 'added' : 'removed';
+    return value.map((text, line) => ({ kind, text, counterpart: counterparts[line] }));
+  });
+}
+
+/**
+ * The counterpart of each line of a block. Blocks of one size pair by position. A long line takes
+ * the most similar one in any case, because without it a fold could hide the change.
+ */
+function pair(lines: readonly string[], others: readonly string[]): (string | undefined)[] {
+  // A line that shares less than this with its counterpart shows the change in its start.
+  const isLong = (text: string): boolean => text.length > LINE_LENGTH_MAX / 2;
+  const longOthers = others.filter(isLong);
+  let longIndex = -1;
+  return lines.map((text, index) => {
+    const opposite = lines.length === others.length ? others[index] : undefined;
+    if (!isLong(text)) return opposite;
+    longIndex++;
+    const start = Math.max(0, longIndex - PAIRING_DISTANCE_MAX);
+    const nearby = longOthers.slice(start, longIndex + PAIRING_DISTANCE_MAX + 1);
+    const candidates = opposite === undefined ? nearby : [opposite, ...nearby];
+    const shared = candidates.map((other) => {
+      const { head, tail } = commonEnds(text, other);
+      return head + tail;
+    });
+    return candidates[shared.indexOf(Math.max(...shared))];
   });
 }
 
@@ -64,15 +74,4 @@ function changedPathsOfSide(lines: readonly DiffLine[]): DiffLine[] {
     if (line.kind !== 'same') for (const ancestor of path) affected.add(ancestor);
   }
   return [...affected].flatMap((ancestor) => ancestor.lines);
-}
-
-/** Splits a line by the words in which it differs from its counterpart. */
-export function changedWords({ text, counterpart }: DiffLine): Span[] {
-  const whole = [{ text, isChanged: false }];
-  if (counterpart === undefined) return whole;
-  const parts = diffWordsWithSpace(counterpart, text, { maxEditLength: WORD_EDITS_MAX });
-  if (parts === undefined) return whole;
-  return parts
-    .filter(({ removed }) => !removed)
-    .map(({ value, added }) => ({ text: value, isChanged: added }));
 }

@@ -13,12 +13,20 @@ const SHORTCUTS = [
   ['Esc', 'Leave a filter'],
 ];
 
+/** Whether the last key has opened a row of a table, which the next table then replaces. */
+let hasOpenedRow = false;
+
 /** Handles a key press anywhere on the page. */
 export function onShortcut(event: KeyboardEvent): void {
   if (event.ctrlKey || event.metaKey || event.altKey) return;
   const { key, target } = event;
+  hasOpenedRow = key === 'Enter' && target instanceof HTMLElement && target.closest('tr') !== null;
   if (target instanceof HTMLElement && target.matches('input[type=text], select')) {
     if (key === 'Escape') target.blur();
+    return;
+  }
+  if (key === 'Enter' && target instanceof HTMLTableRowElement) {
+    target.querySelector<HTMLElement>('a, button')?.click();
     return;
   }
   if (key === 'j' || key === 'k') {
@@ -32,6 +40,14 @@ export function onShortcut(event: KeyboardEvent): void {
   event.preventDefault();
   if (control.matches('input[type=text]')) control.focus();
   else control.click();
+}
+
+/** Moves the focus to the first row that can be opened, if it was lost with an opened row. */
+export function restoreRowFocus(): void {
+  if (hasOpenedRow && document.activeElement === document.body) {
+    visible('[data-row]:has(a, button)')[0]?.focus();
+  }
+  hasOpenedRow = false;
 }
 
 function visible(selector: string): HTMLElement[] {

@@ -14,6 +14,7 @@ import { pageClient } from '../../../testing/control/test-support';
 import { send } from '../../../testing/test-support';
 import { KEELSON, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
 import {
+  hasReadableTables,
   launchChromium,
   missingChromium,
   openPage,
@@ -153,6 +154,29 @@ t.test('keelson etcd with TLS and users', { skip: missingChromium }, async (t) =
   await click('Space');
   await shows('[aria-label=Prefixes] a', SHOWN_KEY);
   t.same([calls('usage'), calls('value')], [3, 2]);
+
+  t.comment('Back and a reload keep the place, and only a reload scans again');
+  await submit('space', 'prefix', '/');
+  await shows('[aria-label=Prefixes] a', /^\/private\/$/);
+  await shows('label:has(:focus)', 'prefix');
+  await page.locator('[aria-label=Prefixes] tr', { hasText: '/private/' }).press('Enter');
+  await shows('tr:focus', '/private/key');
+  await page.goBack();
+  await shows('[aria-label=Prefixes] a', /^\/app\/$/);
+  t.same([await page.locator('[name=prefix]').inputValue(), calls('usage')], ['/', 5]);
+  await page.goForward();
+  await page.reload();
+  await page.locator('tr', { hasText: '/private/key' }).first().press('Enter');
+  await shows('tr:focus', /^3added/);
+  await page.keyboard.press('Enter');
+  await shows('.code', 'classified');
+  await page.locator('[name=key]').fill(SHOWN_KEY);
+  await page.keyboard.press('Enter');
+  await shows('tbody', '5deleted');
+  await shows('label:has(:focus)', 'key');
+  await page.goBack();
+  await shows('tbody', /^3added/);
+  t.equal(await page.locator('[name=key]').inputValue(), '/private/key');
   t.equal((await fetch(`${routes.origin}/keelson/v1/store/load`)).status, 401);
   await t.rejects(routes.open('store/value', { key: 'a', revision: 'x' }), /^400/);
   await t.rejects(routes.open('store/value', { key: 'a', revision: 1.8e15 }), /future revision/);
@@ -195,7 +219,10 @@ t.test('keelson etcd with TLS and users', { skip: missingChromium }, async (t) =
   await shows('.notice', 'may be stale');
   await click('Load');
   await shows('.notice', `${plans[1]!['name']} is not counted`);
+  await submit('keys', 'key', '/private/key');
+  await shows('[role=alert]', /quorum.*Retrying/);
   await start(0);
+  await shows('tbody', /^3added/);
   await shows('header', '1 member down');
   await stop();
 });
@@ -216,7 +243,7 @@ t.test("a library's store is never kept from its program", { skip: missingChromi
   await copy.shows('#app', 'a copy of the closed store');
   await (await openStore({ directory })).close();
   await copy.submit('space', 'separator', ':');
-  await copy.shows('button', /^user:$/);
+  await copy.shows('a', /^user:$/);
   await copy.stop();
   store = await openStore({ directory, shared: true });
   await live.submit('keys', 'key', 'user:1');
@@ -231,8 +258,11 @@ t.test('a cluster has both kinds of views', { skip: missingChromium }, async (t)
   const secret = { metadata: { name: 'db' }, stringData: { password: 'hunter' } };
   await send(cluster, 'POST', '/api/v1/namespaces/default/secrets', secret);
   const { page, shows, click, submit, stop } = await openUi(t, '--data-dir', cluster.dataDir);
-  await page.setViewportSize({ width: 390, height: 800 });
   await shows('.change', 'default/db');
+  await click('Load');
+  await shows('[data-label=User]', 'keelson store client (apiserver)');
+  await hasReadableTables(t, page);
+  await page.setViewportSize({ width: 390, height: 800 });
   await submit('space', 'prefix', '/registry/secrets/');
   await click('/registry/secrets/default/db');
   await shows('tbody', /added.*Reveal value$/);

@@ -54,6 +54,24 @@ export async function visit(page: Page, hash: string): Promise<void> {
   await page.goto(new URL(hash, page.url()).href);
 }
 
+/** Asserts that in windows of 840 and 960 px no cell overflows, or wraps in a narrow column. */
+export async function hasReadableTables(t: Test, page: Page): Promise<void> {
+  const size = page.viewportSize();
+  for (const width of [840, 960]) {
+    await page.setViewportSize({ width, height: 800 });
+    const unreadable = await page.evaluate(`[...document.querySelectorAll('.stacks :is(th, td)')]
+      .filter((cell) => {
+        const text = document.createRange();
+        text.selectNodeContents(cell);
+        const isWrapped = text.getBoundingClientRect().height > 30;
+        return cell.scrollWidth > cell.clientWidth || (isWrapped && cell.clientWidth < 110);
+      })
+      .map((cell) => cell.textContent)`);
+    t.same(unreadable, [], `at ${width} px`);
+  }
+  if (size !== null) await page.setViewportSize(size);
+}
+
 /** Asserts that an element becomes visible. A failure logs the text of the page. */
 export async function sees(t: Test, locator: Locator): Promise<void> {
   try {

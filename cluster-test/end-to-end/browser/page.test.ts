@@ -1,10 +1,18 @@
 /** The inspection page in Chromium, on a replicated cluster. */
 import type { Route } from 'playwright-core';
 import t from 'tap';
-import { startCluster, startKeelson } from '../../../testing';
+import { startCluster } from '../../../testing';
 import { CONFIG_MAPS, send, watch } from '../../../testing/test-support';
 import { Kubectl } from '../../launch/kubectl';
-import { launchChromium, missingChromium, openPage, sees, visit } from './chromium';
+import {
+  hasReadableTables,
+  launchChromium,
+  missingChromium,
+  openPage,
+  sees,
+  visit,
+} from './chromium';
+import { checkObjectsView } from './objects-view';
 
 t.test('the inspection page', { skip: missingChromium }, async (t) => {
   const [browser, cluster] = await Promise.all([
@@ -178,6 +186,63 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     await checkMasked(object, '.yaml');
   });
 
+  await t.test("an annotation that quotes a Secret's earlier value stays masked", async (t) => {
+    const secrets = '/api/v1/namespaces/default/secrets';
+    const metadata = { name: 'quoted', annotations: { note: 'it is hunter2' } };
+    await send(cluster, 'POST', secrets, { metadata, stringData: { password: 'hunter2' } });
+    await send(cluster, 'PATCH', `${secrets}/quoted`, { stringData: { password: 'other' } });
+    await visit(page, '#/objects?resource=secrets&namespace=default&name=quoted');
+    await sees(t, having('.yaml', /note: '\*\*\*'.*name: quoted/));
+    t.notMatch(await page.content(), 'hunter2');
+
+    t.comment('a link may name a deleted Secret as kubectl does');
+    await send(cluster, 'DELETE', `${secrets}/quoted`);
+    await visit(page, '#/objects?resource=secret&name=quoted');
+    await text('Reveal values').click();
+    await sees(t, having('del', 'note: it is hunter2'));
+  });
+
+  await t.test('a diff shows the changed part of a long line', async (t) => {
+    const data = (word: string) => ({
+      file: `${'\tlisten 80;\n'.repeat(55)}\tmode ${word};\n`,
+      json: JSON.stringify({ a: 'x'.repeat(2000), mode: word, z: 'y'.repeat(2000) }),
+    });
+    await create('long', {}, data('fast'));
+    await send(cluster, 'PATCH', `${CONFIG_MAPS}/long`, { data: { ...data('safe'), more: '' } });
+    await visit(page, '#/objects?resource=configmaps&namespace=default&name=long&tab=history');
+    await sees(t, having('ins mark', 'safe'));
+    t.same(await page.locator('mark').allTextContents(), ['fast', 'fast', 'safe', 'safe']);
+    const line = having('ins', 'json');
+    t.ok((await line.innerText()).length < 300);
+    await line.getByRole('button').first().click();
+    await sees(t, line.getByText('y'.repeat(2000)));
+  });
+
+  await t.test('a diff belongs to rows of the page of revisions', async (t) => {
+    const first = (await create('busy')).metadata.resourceVersion!;
+    for (let count = 1; count <= 26; count++) {
+      await send(cluster, 'PATCH', `${CONFIG_MAPS}/busy`, { data: { count: `n${count}` } });
+    }
+    await visit(page, '#/objects?resource=configmaps&namespace=default&name=busy&tab=history');
+    await having('ins', 'n26').click();
+    await text('Older revisions').press('Enter');
+    await sees(t, having('ins', /n1$/));
+
+    t.comment('a range may span pages');
+    await page.getByLabel(`Compare from ${first}`).click();
+    await page
+      .getByLabel(/^Compare to/)
+      .last()
+      .click();
+    await text('Newest revisions').press('Enter');
+    await sees(t, having('.revisions tr', `${first}On another page`));
+    await page
+      .getByLabel(/^Compare to/)
+      .first()
+      .press('Space');
+    await sees(t, having('.diff', /^(?!.*n25).*count: n26/));
+  });
+
   await t.test('a 403 is explained, and a read names its source', async (t) => {
     const operator = await cluster.addUser({ name: 'operator' });
     await operator.fetch(CONFIG_MAPS);
@@ -185,6 +250,7 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     await visit(page, '#/requests');
     await sees(t, having('tbody', /403.*RBAC.*User "operator" cannot list resource "configmaps"/));
     await sees(t, having('tbody', /200listconfigmaps.*0cache/));
+    await hasReadableTables(t, page);
   });
 
   await t.test('a watch shows its lag', async (t) => {
@@ -193,6 +259,7 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     await setSize('tiny');
     await page.keyboard.press('w');
     await sees(t, having('tr', /[1-9]\d* revisions? behind.*configmaps/));
+    await hasReadableTables(t, page);
     await fault.remove();
     await readEvents(1);
   });
@@ -205,6 +272,7 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     await sees(t, having('tr', `${leader}unreachable`));
     await sees(t, text(`${await cluster.leader()} became leader`));
     await sees(t, having('header', '1 member down'));
+    await hasReadableTables(t, page);
     // Election markers are all that the plots draw in this colour.
     const markedPlots =
       await page.evaluate(`[...document.querySelectorAll('canvas')].filter((canvas) => {
@@ -274,27 +342,9 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     await own.close();
   });
 
-  await t.test("a Pod's panel has the logs of each container and run", async (t) => {
-    const k = await startKeelson({ workloads: true });
-    t.teardown(() => k.stop());
-    const logs = '<img src=x> panic';
-    await k.pods.add({ action: 'crash', match: { container: 'side' }, times: 1, logs });
-    const containers = ['main', 'side'].map((name) => ({ name, image: name }));
-    await k.apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'p' }, spec: { containers } });
-    // Past the restart's backoff.
-    await k.clock.advance(60_000);
-    const { page: own, problems } = await openPage(browser, await k.ui());
-    await visit(own, '#/objects?resource=pods&namespace=default&name=p');
-    await sees(t, own.getByRole('link', { name: 'Logs' }));
-    await own.keyboard.press('l');
-    await sees(t, own.locator('.log', { hasText: 'main' }));
-    await own.getByLabel('Previous').click();
-    await sees(t, own.getByRole('alert').getByText('previous terminated container'));
-    await own.getByLabel('Container').selectOption('side');
-    await sees(t, own.locator('.log', { hasText: logs }));
-    t.same([await own.locator('img').count(), problems], [0, []]);
-    await own.close();
-  });
+  await t.test("a Pod's panel has its state and logs, and the tree follows a link", (t) =>
+    checkObjectsView(t, browser),
+  );
 
   await t.test('follows dark mode, and every view fits a phone', async (t) => {
     await page.emulateMedia({ colorScheme: 'dark' });

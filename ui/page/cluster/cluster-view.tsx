@@ -59,7 +59,7 @@ function MemberTable({ members }: Pick<ClusterReport, 'members'>): VNode {
         <tr>
           <th>Name</th>
           <th>Role</th>
-          <th class="address">Address</th>
+          <th>Address</th>
           <th class="number">Term</th>
           <th class="number">Commit index</th>
           <th class="number">Applied index</th>

@@ -3,12 +3,12 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { InspectedObject, ObjectPair } from '../../../apiserver/control/inspection/contract';
 import { plural } from '../../model/format';
+import { changedWords, foldLine, type DiffLine } from '../../model/line-diff';
 import { yamlLines } from '../../model/object-yaml';
-import { changedPaths, changedWords, diffYaml, type DiffLine } from '../../model/yaml-diff';
+import { changedPaths, diffYaml } from '../../model/yaml-diff';
 
 const PAGE_LINES = 1000;
 const PREVIEW_LINES = 24;
-const LINE_LENGTH_MAX = 500;
 const LINE_TAGS = { same: 'div', added: 'ins', removed: 'del' } as const;
 
 interface YamlProps {
@@ -91,24 +91,25 @@ export function Lines({ lines, initialLimit }: { lines: DiffLine[]; initialLimit
 function Line({ line }: { line: DiffLine }): VNode {
   const [isWhole, setWhole] = useState(false);
   const Tag = LINE_TAGS[line.kind];
-  const excess = line.text.length - LINE_LENGTH_MAX;
-  if (isWhole || excess <= 0) return <Tag class="line">{highlight(line)}</Tag>;
+  const spans = useMemo(() => changedWords(line), [line]);
   return (
     <Tag class="line">
-      {line.text.slice(0, LINE_LENGTH_MAX)}…{' '}
-      <button class="link" onClick={() => setWhole(true)}>
-        {plural(excess, 'more character')}
-      </button>
+      {(isWhole ? spans : foldLine(spans)).map(({ text, isChanged, isFolded }, index) => {
+        if (isFolded) {
+          return (
+            <button class="link fold" onClick={() => setWhole(true)}>
+              … {plural(text.length, isChanged ? 'changed character' : 'more character')}
+            </button>
+          );
+        }
+        if (isChanged) return text && <mark>{text}</mark>;
+        return line.kind === 'same' && index === 0 ? highlightKey(text) : text;
+      })}
     </Tag>
   );
 }
 
-function highlight(line: DiffLine): ComponentChildren {
-  if (line.kind !== 'same') {
-    return changedWords(line).map(({ text, isChanged }) =>
-      isChanged ? <mark>{text}</mark> : text,
-    );
-  }
-  const key = /^ *(- )*[^\s'"]+:(?= |$)/.exec(line.text)?.[0] ?? '';
-  return [<span class="key">{key}</span>, line.text.slice(key.length)];
+function highlightKey(text: string): ComponentChildren {
+  const key = /^ *(- )*[^\s'"]+:(?= |$)/.exec(text)?.[0] ?? '';
+  return [<span class="key">{key}</span>, text.slice(key.length)];
 }

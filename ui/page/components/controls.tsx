@@ -10,6 +10,8 @@ interface ControlProps extends RouteProps {
 }
 
 interface FilterProps extends ControlProps {
+  /** A parameter that a new text clears. */
+  readonly resets?: Parameter;
   readonly placeholder?: string;
   readonly suggestions?: readonly string[] | undefined;
 }
@@ -17,13 +19,15 @@ interface FilterProps extends ControlProps {
 const TYPING_PAUSE_MS = 300;
 
 /** A text field that applies when typing pauses. */
-export function Filter({ route, name, label, placeholder, suggestions }: FilterProps): VNode {
+export function Filter(props: FilterProps): VNode {
+  const { route, name, label, resets, placeholder, suggestions } = props;
   const applied = route[name];
   const [draft, setDraft] = useState(applied);
   useLayoutEffect(() => setDraft(applied), [applied]);
   useLayoutEffect(() => {
     if (draft === applied) return undefined;
-    const timer = setTimeout(() => updateRoute({ [name]: draft }), TYPING_PAUSE_MS);
+    const changes = { [name]: draft, ...(resets && { [resets]: '' }) };
+    const timer = setTimeout(() => updateRoute(changes), TYPING_PAUSE_MS);
     return () => clearTimeout(timer);
   }, [draft, applied]);
   return (

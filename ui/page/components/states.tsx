@@ -8,6 +8,7 @@ export function LoadState({ live: { value, error } }: { live: Live<unknown> }): 
     return (
       <p role="alert" class="notice bad">
         {error.message}
+        {error.isTemporary && <span class="muted"> Retrying…</span>}
       </p>
     );
   }

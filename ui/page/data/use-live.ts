@@ -15,6 +15,7 @@ export type Source<T> = (previous: Live<T>, signal: AbortSignal) => AsyncIterabl
 interface LiveOptions {
   /** Continues in a hidden tab. */
   readonly runsHidden?: boolean;
+  /** The pause after an error that is not temporary. */
   readonly retryMs?: number;
 }
 
@@ -48,7 +49,7 @@ export function useLive<T>(
         const error = cause instanceof RouteError ? cause : new RouteError(0, String(cause));
         publish({ value: live.value, error });
       }
-      const failedMs = live.error?.isDisconnect === true ? RETRY_MS : retryMs;
+      const failedMs = live.error?.isTemporary === true ? RETRY_MS : retryMs;
       const delayMs = live.error === undefined ? intervalMs : failedMs;
       if (!stop.signal.aborted && delayMs < Infinity) timer = setTimeout(() => void run(), delayMs);
     };
@@ -75,14 +76,19 @@ export function usePoll<R extends RouteName>(
   return useLive(JSON.stringify([route, query]), intervalMs, source, options);
 }
 
-/** Calls a route once for each query and `run`, even if it is rejected. No query, no call. */
+/** Calls a route for each query and `run`, until it succeeds or is rejected. No query, no call. */
 export function useRequest<R extends RouteName>(
   route: R,
   query?: Query<R>,
   run = 0,
+  cache?: Map<string, Result<R>>,
 ): Live<Result<R>> {
   const source: Source<Result<R>> = async function* (_previous, signal) {
-    if (query !== undefined) yield await get(route, query, signal);
+    if (query === undefined) return;
+    const key = JSON.stringify(query);
+    const result = cache?.get(key) ?? (await get(route, query, signal));
+    cache?.set(key, result);
+    yield result;
   };
   const options = { runsHidden: true, retryMs: Infinity };
   return useLive(JSON.stringify([query, run]), Infinity, source, options);

@@ -18,6 +18,13 @@ export function useRoute(): Route {
   return route;
 }
 
+/** Goes to a route as a link does, so that Back returns. */
+export function navigate(route: Route): void {
+  const hash = formatRoute(route);
+  if (hash !== formatRoute(parseRoute(location.hash))) history.pushState(null, '', hash);
+  dispatchEvent(new HashChangeEvent('hashchange'));
+}
+
 /** Changes parameters without adding a step to the browser's history. */
 export function updateRoute(changes: Partial<Route>): void {
   history.replaceState(null, '', formatRoute({ ...parseRoute(location.hash), ...changes }));

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import type { Change, ObjectHistory } from '../../../apiserver/control/inspection/contract';
 import { formatDateTime, formatWriter } from '../../model/format';
-import { selectRevisions, type RevisionRange } from '../../model/revision-range';
+import { selectedElsewhere, selectRevisions, type RevisionRange } from '../../model/revision-range';
 import { formatRoute, parseRevision } from '../../model/route';
 import { ChangeBadge } from '../components/change-badge';
 import { Diff, Yaml } from '../components/code';
@@ -10,6 +10,7 @@ import { Empty, LoadState } from '../components/states';
 import { useHeld, type Hold } from '../data/use-hold';
 import { usePoll } from '../data/use-live';
 import { updateRoute, type RouteProps } from '../data/use-route';
+import { useCanonicalRoute } from './use-canonical-route';
 
 const POLL_MS = 2000;
 const PAGE_REVISIONS = 25;
@@ -24,8 +25,15 @@ export function History({ route, reveal, hold }: HistoryProps & { hold: Hold }):
   const before = parseRevision(route.before);
   const query = { resource, namespace, name, before, limit: PAGE_REVISIONS };
   const live = useHeld(usePoll('history', query, POLL_MS), hold);
+  useCanonicalRoute(route, live.value);
   if (live.value === undefined) return <LoadState live={live} />;
   const range = selectRevisions(live.value.items, route);
+  const { newer, older } = selectedElsewhere(live.value, route);
+  const rows: Row[] = [
+    ...newer.map((revision) => ({ revision })),
+    ...live.value.items.toReversed().map((change) => ({ revision: change.revision, change })),
+    ...older.map((revision) => ({ revision })),
+  ];
   return (
     <>
       <LoadState live={live} />
@@ -45,8 +53,8 @@ export function History({ route, reveal, hold }: HistoryProps & { hold: Hold }):
               </tr>
             </thead>
             <tbody>
-              {live.value.items.toReversed().map((change) => (
-                <RevisionRow key={change.revision} route={route} change={change} range={range} />
+              {rows.map((row) => (
+                <RevisionRow key={row.revision} {...row} route={route} range={range} />
               ))}
             </tbody>
           </table>
@@ -58,13 +66,17 @@ export function History({ route, reveal, hold }: HistoryProps & { hold: Hold }):
   );
 }
 
-interface RevisionRowProps extends RouteProps {
-  readonly change: Change;
+/** A selected revision of another page has a row without its change. */
+interface Row {
+  readonly revision: number;
+  readonly change?: Change;
+}
+
+interface RevisionRowProps extends RouteProps, Row {
   readonly range: RevisionRange;
 }
 
-function RevisionRow({ route, change, range }: RevisionRowProps): VNode {
-  const { revision } = change;
+function RevisionRow({ route, revision, change, range }: RevisionRowProps): VNode {
   const select = (end: keyof RevisionRange): void => {
     const { from, to }: RevisionRange = { ...range, [end]: revision };
     updateRoute({ from: String(from), to: String(to) });
@@ -87,23 +99,32 @@ function RevisionRow({ route, change, range }: RevisionRowProps): VNode {
           {revision}
         </a>
       </td>
-      <td>
-        <ChangeBadge change={change} />
-      </td>
-      <td class="fill">{formatWriter(change) || '–'}</td>
-      <td class="muted wide-only">{formatDateTime(change.timeMs)}</td>
+      {change === undefined ? (
+        <td class="muted" colSpan={3}>
+          <a href={formatRoute({ ...route, before: String(revision + 1) })}>On another page</a>
+        </td>
+      ) : (
+        <>
+          <td>
+            <ChangeBadge change={change} />
+          </td>
+          <td class="fill">{formatWriter(change) || '–'}</td>
+          <td class="muted wide-only">{formatDateTime(change.timeMs)}</td>
+        </>
+      )}
     </tr>
   );
 }
 
 function HistoryEnd({ route, history }: RouteProps & { history: ObjectHistory }): VNode {
   const { next, compactRevision } = history;
+  // Only a range stays selected, so that its ends can be on different pages.
+  const to = route.from === '' ? '' : route.to;
+  const pageHref = (before: string): string => formatRoute({ ...route, before, to });
   return (
     <p class="pager">
-      {route.before !== '' && <a href={formatRoute({ ...route, before: '' })}>Newest revisions</a>}
-      {next !== undefined && (
-        <a href={formatRoute({ ...route, before: String(next) })}>Older revisions</a>
-      )}
+      {route.before !== '' && <a href={pageHref('')}>Newest revisions</a>}
+      {next !== undefined && <a href={pageHref(String(next))}>Older revisions</a>}
       {next === undefined && compactRevision > 0 && (
         <span class="muted">Changes up to revision {compactRevision} were compacted.</span>
       )}

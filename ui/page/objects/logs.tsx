@@ -1,11 +1,13 @@
 /** The end of a container's log. */
 import type { VNode } from 'preact';
 import type { InspectedObject } from '../../../apiserver/control/inspection/contract';
+import { hasStarted } from '../../model/pod-status';
 import { Choice, Toggle } from '../components/controls';
 import { Empty, LoadState } from '../components/states';
 import { useHeld, type Hold } from '../data/use-hold';
 import { usePoll } from '../data/use-live';
 import type { RouteProps } from '../data/use-route';
+import { PodFacts } from './status';
 
 interface LogsProps extends RouteProps {
   readonly pod: InspectedObject;
@@ -44,15 +46,20 @@ export function LogControls({ route, pod }: LogsProps): VNode {
 
 export function Logs({ route, pod, hold }: LogsProps & { readonly hold: Hold }): VNode {
   const { namespace, name } = route;
-  const live = useHeld(
-    usePoll(
-      'log',
-      { namespace, name, container: containerOf({ route, pod }), previous: route.previous !== '' },
-      POLL_MS,
-    ),
-    hold,
-  );
+  const container = containerOf({ route, pod });
+  const query = { namespace, name, container, previous: route.previous !== '' };
+  const live = useHeld(usePoll('log', query, POLL_MS), hold);
   const { text, isTruncated = false } = live.value ?? {};
+  if (!text && !hasStarted(pod, container)) {
+    return (
+      <>
+        <dl class="relations">
+          <PodFacts pod={pod} />
+        </dl>
+        <Empty title="No output">The container has not started.</Empty>
+      </>
+    );
+  }
   return (
     <>
       <LoadState live={live} />

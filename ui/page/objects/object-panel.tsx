@@ -1,4 +1,4 @@
-/** One object: its relations, and its YAML, history or logs. */
+/** One object: its state and relations, and its YAML, history or logs. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ObjectDetail } from '../../../apiserver/control/inspection/contract';
@@ -14,6 +14,8 @@ import type { RouteProps } from '../data/use-route';
 import { History } from './history';
 import { LogControls, Logs } from './logs';
 import { Relations } from './relations';
+import { EventFacts, PodFacts } from './status';
+import { useCanonicalRoute } from './use-canonical-route';
 
 const POLL_MS = 2000;
 
@@ -23,31 +25,18 @@ export function ObjectPanel({ route }: RouteProps): VNode {
   const [reveal, setReveal] = useState(false);
   const hold = useHold(route.tab);
   const live = useHeld(usePoll('object', { resource, namespace, name, reveal }, POLL_MS), hold);
+  useCanonicalRoute(route, live.value);
   const isAbsent = live.error?.code === 404;
   const detail = isAbsent ? undefined : live.value;
   const showsHistory = isAbsent || route.tab === 'history';
   const isPod = detail?.resource === 'pods';
   const logged = isPod && route.tab === 'logs' ? detail.object : undefined;
-  const isSecret = resource === 'secrets' || detail?.masked === true || reveal;
+  const isSecret = resource === 'secrets';
   return (
     <>
       <Title route={route} last={live.value} isAbsent={isAbsent} />
       <div class="toolbar">
-        {!isAbsent && (
-          <nav class="tabs" aria-label="Object">
-            <Tab route={route} tab="" shortcut="y">
-              YAML
-            </Tab>
-            <Tab route={route} tab="history" shortcut="h">
-              History
-            </Tab>
-            {isPod && (
-              <Tab route={route} tab="logs" shortcut="l">
-                Logs
-              </Tab>
-            )}
-          </nav>
-        )}
+        {!isAbsent && <Tabs route={route} isPod={isPod} />}
         {logged ? <LogControls route={route} pod={logged} /> : <BookkeepingToggle route={route} />}
         {isSecret && (
           <button onClick={() => setReveal(!reveal)}>
@@ -62,7 +51,13 @@ export function ObjectPanel({ route }: RouteProps): VNode {
         onScroll={showsHistory ? hold.onScroll : undefined}
       >
         {!isAbsent && <LoadState live={live} />}
-        {detail && !logged && <Relations detail={detail} />}
+        {detail && !logged && (
+          <dl class="relations">
+            {isPod && <PodFacts pod={detail.object} />}
+            <EventFacts detail={detail} />
+            <Relations detail={detail} />
+          </dl>
+        )}
         {logged && <Logs route={route} pod={logged} hold={hold} />}
         {showsHistory && <History route={route} reveal={reveal} hold={hold} />}
         {detail && !logged && !showsHistory && (
@@ -70,6 +65,27 @@ export function ObjectPanel({ route }: RouteProps): VNode {
         )}
       </div>
     </>
+  );
+}
+
+/** The route's tab may be one that this object lacks. The panel then shows the YAML. */
+function Tabs({ route, isPod }: RouteProps & { isPod: boolean }): VNode {
+  const hasTab = route.tab === 'history' || (route.tab === 'logs' && isPod);
+  const shown = hasTab ? route : { ...route, tab: '' };
+  return (
+    <nav class="tabs" aria-label="Object">
+      <Tab route={shown} tab="" shortcut="y">
+        YAML
+      </Tab>
+      <Tab route={shown} tab="history" shortcut="h">
+        History
+      </Tab>
+      {isPod && (
+        <Tab route={shown} tab="logs" shortcut="l">
+          Logs
+        </Tab>
+      )}
+    </nav>
   );
 }
 

@@ -4,12 +4,12 @@ import type { ObjectDetail, ObjectRef } from '../../../apiserver/control/inspect
 import { formatCount } from '../../model/format';
 import { objectHref } from '../../model/route';
 
-/** A list of facts above the YAML. */
+/** Entries of the list of facts. */
 export function Relations({ detail }: { detail: ObjectDetail }): VNode {
   const { owners, dependents, dependentCount, blockers, deletionTimestamp } = detail;
   const unlisted = dependentCount - dependents.length;
   return (
-    <dl class="relations">
+    <>
       <dt>Owners</dt>
       <dd>
         {owners.length === 0 && 'None'}
@@ -41,7 +41,7 @@ export function Relations({ detail }: { detail: ObjectDetail }): VNode {
           </p>
         ))}
       </dd>
-    </dl>
+    </>
   );
 }
 

@@ -1,10 +1,10 @@
 /** The key tree. Only the path in the URL is open, and each level holds one page. */
 import type { VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { NameMatches, TreeNode } from '../../../apiserver/control/inspection/contract';
 import { formatBytes, formatCount, qualifiedName } from '../../model/format';
 import { formatRoute } from '../../model/route';
-import { isOnPath, labelOf, routeAfterClick } from '../../model/tree-path';
+import { isOnPath, labelOf, LEVELS, routeAfterClick } from '../../model/tree-path';
 import { Filter } from '../components/controls';
 import { LoadState } from '../components/states';
 import { usePoll } from '../data/use-live';
@@ -18,19 +18,24 @@ const NODES_WITHOUT_FILTER_MAX = 12;
 /** The children of `parent`, or the resources. */
 export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode }): VNode {
   const isRoot = parent === undefined;
-  const filter = isRoot ? 'findResource' : parent.namespace ? 'findName' : 'findNamespace';
-  const search = route[filter];
-  const [cursors, setCursors] = useState<readonly string[]>([]);
-  useLayoutEffect(() => setCursors([]), [search]);
+  const level = LEVELS[isRoot ? 'resource' : parent.namespace ? 'object' : 'namespace'];
+  const search = route[level.filter];
+  // The objects of a cluster-scoped resource take the place of its namespaces.
+  const selected = route[level.selected] || (isRoot ? '' : route.name);
   const query = {
     resource: parent?.resource,
     namespace: parent?.namespace,
     search: search.trim(),
-    after: cursors.at(-1),
+    around: route[level.page] || selected,
     limit: isRoot ? ROOT_PAGE_NODES : PAGE_NODES,
   };
-  const live = usePoll('tree', query, POLL_MS);
-  const { items = [], next, objects } = live.value ?? {};
+  const polled = usePoll('tree', query, POLL_MS);
+  // A click changes the query. The rows stay until its response, and so does the focus.
+  const last = useRef(polled.value);
+  last.current = polled.value ?? last.current;
+  const live = { ...polled, value: last.current };
+  const { items = [], neighbours = {}, objects } = live.value ?? {};
+  const pageHref = (name: string): string => formatRoute({ ...route, [level.page]: name });
   const nodes = items.filter((node) => node.count > 0 || search !== '' || isOnPath(node, route));
   // Once shown the filter stays, so that it keeps the focus while its results load.
   const hasFilter = useRef(isRoot);
@@ -41,7 +46,8 @@ export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode })
       {hasFilter.current && (
         <Filter
           route={route}
-          name={filter}
+          name={level.filter}
+          resets={level.page}
           label={isRoot ? 'Find a resource or an object' : `Find in ${labelOf(parent)}`}
         />
       )}
@@ -61,10 +67,8 @@ export function TreeLevel({ route, parent }: RouteProps & { parent?: TreeNode })
         <p class="empty">{search ? 'No match' : 'Empty'}</p>
       )}
       <p class="pager">
-        {cursors.length > 0 && (
-          <button onClick={() => setCursors(cursors.slice(0, -1))}>Previous</button>
-        )}
-        {next !== undefined && <button onClick={() => setCursors([...cursors, next])}>Next</button>}
+        {neighbours.previous && <a href={pageHref(neighbours.previous)}>Previous</a>}
+        {neighbours.next && <a href={pageHref(neighbours.next)}>Next</a>}
       </p>
     </div>
   );

@@ -36,7 +36,7 @@ export function RequestsView({ route }: RouteProps): VNode {
     <>
       <div class="toolbar">
         <nav class="tabs" aria-label="Traffic">
-          <Tab route={route} tab="" shortcut="r">
+          <Tab route={showsWatches ? route : { ...route, tab: '' }} tab="" shortcut="r">
             Log
           </Tab>
           <Tab route={route} tab="watches" shortcut="w">

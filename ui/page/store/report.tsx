@@ -1,18 +1,20 @@
 /** The tables of the store's views. */
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Cell, StoreReport } from '../../../apiserver/control/inspection/contract';
 import { formatBytes, formatCount, plural } from '../../model/format';
 import { formatRoute } from '../../model/route';
 import { Lines } from '../components/code';
 import { LoadState } from '../components/states';
 import { useRequest, type Live } from '../data/use-live';
+import { restoreRowFocus } from '../shortcuts';
 
 interface ReportProps {
   readonly live: Live<StoreReport>;
   /** The rows of each table that are shown at first. */
   readonly limit?: number;
-  readonly onPrefix?: ((prefix: string) => void) | undefined;
+  /** For the links to the usage of a prefix. */
+  readonly separator?: string;
 }
 
 type TableProps = ReportProps & { title: string; rows: StoreReport['tables'][string] };
@@ -21,6 +23,9 @@ type TableProps = ReportProps & { title: string; rows: StoreReport['tables'][str
 export function Report(props: ReportProps): VNode {
   const { value, error } = props.live;
   const tables = Object.entries(value?.tables ?? {}).filter(([, rows]) => rows.length > 0);
+  useLayoutEffect(() => {
+    if (value !== undefined) restoreRowFocus();
+  }, [value]);
   return (
     <>
       <LoadState live={props.live} />
@@ -37,7 +42,7 @@ export function Report(props: ReportProps): VNode {
   );
 }
 
-function Table({ title, rows, limit = 10, onPrefix }: TableProps): VNode {
+function Table({ title, rows, limit = 10, separator = '/' }: TableProps): VNode {
   const [isWhole, setWhole] = useState(false);
   const columns = Object.keys(rows[0] ?? {}).flatMap((name) => {
     const cell = rows.find((row) => (row[name] ?? '') !== '')?.[name];
@@ -60,7 +65,7 @@ function Table({ title, rows, limit = 10, onPrefix }: TableProps): VNode {
             <tr data-row tabIndex={-1}>
               {columns.map(({ name, style }) => (
                 <td class={style} data-label={name}>
-                  {content(row[name] ?? '', onPrefix)}
+                  {content(row[name] ?? '', separator)}
                 </td>
               ))}
             </tr>
@@ -76,17 +81,23 @@ function Table({ title, rows, limit = 10, onPrefix }: TableProps): VNode {
   );
 }
 
-function content(cell: Cell, onPrefix: ReportProps['onPrefix']): VNode | string {
-  if (typeof cell === 'string') return cell && <bdi>{cell}</bdi>;
+function content(cell: Cell, separator: string): VNode | string {
+  if (typeof cell === 'string') return cell && <bdi>{breakable(cell)}</bdi>;
   if (typeof cell === 'number') return formatCount(cell < 10 ? cell : Math.round(cell));
   if ('bytes' in cell) return formatBytes(Math.round(cell.bytes));
-  if ('key' in cell) return <a href={formatRoute({ view: 'keys', name: cell.key })}>{cell.key}</a>;
+  if ('key' in cell)
+    return <a href={formatRoute({ view: 'keys', name: cell.key })}>{breakable(cell.key)}</a>;
   if ('value' in cell) return <Value key={JSON.stringify(cell)} {...cell} />;
   return (
-    <button class="link" onClick={() => onPrefix?.(cell.prefix)}>
-      {cell.prefix}
-    </button>
+    <a href={formatRoute({ view: 'space', prefix: cell.prefix, separator })}>
+      {breakable(cell.prefix)}
+    </a>
   );
+}
+
+/** Lets a key or an address wrap after a separator, rather than within a segment. */
+function breakable(text: string): (VNode | string)[] {
+  return text.split(/(?<=.[/:])/).flatMap((segment) => [segment, <wbr />]);
 }
 
 /** Any value may be a secret, so only a click fetches it. Must be keyed by key and revision. */
