@@ -20,7 +20,7 @@ import {
   type StoredFlags,
 } from '../../../setup/data-dir/settings-file';
 import { API_SETTINGS, FILE_SETTINGS } from '../../../setup/settings/settings';
-import { isPartOfData, isRemembered } from './rules';
+import { isPartOfData, isRemembered, lostProtection } from './rules';
 import { fromStored, toStored } from './stored-values';
 
 type Values = Readonly<Record<string, unknown>>;
@@ -86,10 +86,13 @@ export function planSettings<Options extends Flags>(
         (list) => `For this start only: ${list}. To keep a flag, add it to ${file}.`,
       ),
     ],
-    warnings: lineOf(
-      unknown.map((flag) => JSON.stringify(flag)),
-      (list) => `${file} has settings that this command ignores: ${list}`,
-    ),
+    warnings: [
+      ...accessWarnings(table, added, file),
+      ...lineOf(
+        unknown.map((flag) => JSON.stringify(flag)),
+        (list) => `${file} has settings that this command ignores: ${list}`,
+      ),
+    ],
     check: (check) => {
       try {
         check(options);
@@ -108,6 +111,18 @@ export function planSettings<Options extends Flags>(
       return () => store(dataDir, earlier, warn);
     },
   };
+}
+
+/** The user has not typed these for this start, and they may be left from a test. */
+function accessWarnings(table: Settings, fromFile: Values, file: string): string[] {
+  return Object.entries(fromFile).flatMap(([name, value]) => {
+    const effect = lostProtection(name, value);
+    if (effect === undefined) return [];
+    return (
+      `${wordsOf(table, { [name]: value }).join(' ')} is in force from ${file}, and widens ` +
+      `access: ${effect}. --forget ${flagName(name)} removes it.`
+    );
+  });
 }
 
 /** A full disk must not prevent a start (R67), so a failure is only reported. */

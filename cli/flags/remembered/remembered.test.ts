@@ -76,7 +76,8 @@ t.test('a flag that widens access holds for one start, but the file can keep it'
   for (const word of (
     '--enable-faults --authorization-mode=AlwaysAllow --anonymous-auth=true --token-file=t ' +
     '--bind-address=0.0.0.0 --disable-admission-plugins=PodSecurity --allow-undecodable ' +
-    '--oidc-issuer-url=https://id --skip-simulated-webhooks --apiservers=0'
+    '--oidc-issuer-url=https://id --skip-simulated-webhooks --apiservers=0 ' +
+    '--enable-priority-and-fairness=false'
   ).split(' ')) {
     t.match(start(word).summary, [`For this start only: ${word.split('=')[0]}`]);
     t.strictSame(start().options, options, word);
@@ -85,6 +86,29 @@ t.test('a flag that widens access holds for one start, but the file can keep it'
   t.has(start('--anonymous-auth=true').options, { anonymousAuth: true });
   const kept = { enableFaults: true, tokenFile: join(dataDir, 't'), anonymousAuth: false };
   t.strictSame(start().options, { ...options, ...kept });
+  t.end();
+});
+
+t.test('each start warns of a protection that the file turns off', (t) => {
+  const { start, write } = open(t);
+  for (const [flag, off, on] of [
+    ['authorization-mode', 'AlwaysAllow', 'RBAC'],
+    ['enable-faults', true, false],
+    ['disable-admission-plugins', ['PodSecurity'], []],
+    ['skip-simulated-webhooks', true, false],
+    ['allow-undecodable', true, false],
+    ['enable-priority-and-fairness', false, true],
+  ] as const) {
+    write({ [flag]: on });
+    t.strictSame(start().warnings, [], flag);
+    write({ [flag]: off });
+    const warning = `^--${flag}.* is in force from .*json, and widens access: .*--forget ${flag} `;
+    t.match(start().warnings, [new RegExp(warning)]);
+    t.strictSame(start('--apiservers=0').warnings, [], 'no API is served');
+    t.strictSame(start(`--forget=${flag}`).warnings, []);
+  }
+  write({ 'authorization-mode': 'AlwaysAllow' });
+  t.strictSame(start('--authorization-mode=RBAC').warnings, [], 'a flag overrides the file');
   t.end();
 });
 

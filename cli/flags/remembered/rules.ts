@@ -57,6 +57,27 @@ export function isRemembered(name: string, value: unknown): boolean {
   return REMEMBERED.has(name);
 }
 
+/** Which protection a setting with this value turns off, if any. */
+export function lostProtection(name: string, value: unknown): string | undefined {
+  const isOn = value === true || (Array.isArray(value) && value.length > 0);
+  switch (name) {
+    case 'authorizationMode':
+      return value === 'AlwaysAllow' ? 'no request needs a permission' : undefined;
+    case 'enableFaults':
+      return isOn ? 'keelson fault can make any request fail' : undefined;
+    case 'disableAdmissionPlugins':
+      return isOn ? 'those plugins check no write' : undefined;
+    case 'skipSimulatedWebhooks':
+      return isOn ? 'the webhooks of simulated Pods check no write' : undefined;
+    case 'allowUndecodable':
+      return isOn ? 'a missing encryption key does not stop the start' : undefined;
+    case 'enablePriorityAndFairness':
+      return value === false ? 'one client can crowd out the others' : undefined;
+    default:
+      return undefined;
+  }
+}
+
 /** Whether the cluster's own data records the setting, so that no later start needs it. */
 export function isPartOfData(name: string): boolean {
   return name === 'replicas' || name === 'kubernetesVersion';
