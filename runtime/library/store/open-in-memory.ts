@@ -4,6 +4,7 @@
  * with a bundle, because loading its hundreds of files would take longer than a unit test.
  */
 import { checkFields } from '../../../base/arguments/check-fields';
+import { randomHexId } from '../../../base/encoding/hex-id';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { libraryLogger } from '../../../base/node/log/library-logger';
 import { acceptPort, dialPort } from '../../../base/node/network/port-link';
@@ -27,6 +28,8 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
   const { promise: failed, resolve: fail } = Promise.withResolvers<unknown>();
   const local = await openLocalStore({
     engine: new MemoryEngine(),
+    // Otherwise its backup would pass for a later one of any other store in memory (S91).
+    clusterId: randomHexId(random.fork('cluster')),
     clock,
     leaseClock: new ElapsedClock(),
     random: random.fork('store'),

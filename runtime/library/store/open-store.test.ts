@@ -381,3 +381,14 @@ t.test('a join outlasts a leader that has not heard from the learner lately', as
   const joined = joinCluster(store as never, member, new RealClock(), undefined);
   await t.rejects(joined, { code: 'STORE_MEMBER_REFUSED', details: { reason: 'tooManyVoters' } });
 });
+
+t.test('a store in memory keeps the backup of another, and replaces its own', async (t) => {
+  const path = join(t.testdir(), 'backup');
+  const [first, second] = await Promise.all([openStore(), openStore()]);
+  t.teardown(() => Promise.all([first.close(), second.close()]));
+  await first.values('/').set('precious', 1);
+  for (const value of [1, 2]) await second.values('/').set('other', value);
+  await first.saveSnapshot(path);
+  t.equal((await second.saveSnapshot(path)).kept, `${path}.replaced`);
+  t.equal((await second.saveSnapshot(path)).kept, undefined);
+});
