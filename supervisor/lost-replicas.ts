@@ -11,16 +11,20 @@ import {
 } from '../setup/data-dir/data-directory';
 import { checkMemberDirectory, lacksData } from '../setup/data-dir/member-file';
 import type * as Earlier from '../backup/read/earlier-backups';
+import type { ClusterOptions } from '../setup/settings/cluster-options';
+import { restoreFlags } from './restore-advice';
 
 /** Each replica would only report its own loss, and knows neither the others nor the backups. */
 export async function rejectLostMajority(
   { clusterId, members }: ClusterFile,
   paths: DataPaths,
-  backupDir: string | undefined,
+  { backupDir, selfHeal }: Pick<ClusterOptions, 'backupDir' | 'selfHeal'>,
 ): Promise<void> {
   const started = members.filter(({ hasStarted }) => hasStarted).map(({ name }) => name);
   const lost = started.filter((name) => lacksData(paths.member(name)));
   if (2 * lost.length <= members.length) return;
+  // Self-healing asks the remaining members, which know who votes.
+  if (selfHeal === true && lost.length < members.length) return;
   // The data may be one level down.
   for (const name of await readdir(paths.root)) {
     if (lost.includes(name)) checkMemberDirectory(paths.member(name), 'rejected');
@@ -31,11 +35,13 @@ export async function rejectLostMajority(
     ...kept.map(
       (directory) =>
         `To go on with what ${directory} has, which may lack the latest writes, run keelson ` +
-        `snapshot restore ${quoteForShell(directory)} --data-dir with a new directory.`,
+        `snapshot restore ${quoteForShell(directory)} ${restoreFlags(paths.root)}.`,
     ),
     ...(backup === undefined
       ? []
-      : [`To go on with a backup, choose a new --data-dir for keelson snapshot restore ${backup}`]),
+      : [
+          `To go on with a backup, add ${restoreFlags(paths.root)} to keelson snapshot restore ${backup}`,
+        ]),
   ];
   throw new CommandError(
     [
@@ -43,7 +49,10 @@ export async function rejectLostMajority(
         'If a volume is missing, mount it. To start empty on purpose, use a new --data-dir.',
       ...(steps.length > 0
         ? steps
-        : ['If the data is lost, only a backup can help: see keelson snapshot restore.']),
+        : [
+            'If the data is lost, only a backup can help: run keelson snapshot restore FILE ' +
+              `${restoreFlags(paths.root)}.`,
+          ]),
     ].join(' '),
   );
 }
@@ -55,7 +64,7 @@ export async function rejectOrphanedReplicas(paths: DataPaths): Promise<void> {
   if (directory === undefined) return;
   throw new CommandError(
     `${paths.cluster} is missing, but ${directory} has data. Put that file back. If it is lost, ` +
-      `run keelson snapshot restore ${quoteForShell(directory)} --data-dir with a new directory. ` +
+      `run keelson snapshot restore ${quoteForShell(directory)} ${restoreFlags(paths.root)}. ` +
       'keelson verify shows if another replica has later writes.',
   );
 }

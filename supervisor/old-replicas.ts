@@ -10,6 +10,7 @@ import type { Index } from '../raft';
 import { recoverLog } from '../raft/wal/recover';
 import type * as Voters from './stopped-voters';
 import type { ClusterFile, ClusterMember, DataPaths } from '../setup/data-dir/data-directory';
+import { restoreFlags } from './restore-advice';
 
 /** Where a replica's log ends. */
 interface LogEnd {
@@ -51,7 +52,7 @@ export async function rejectOldMajority(
       `${old.map(({ name }) => name).join(', ')} are older copies than ${directory}, so they ` +
         'could elect a leader that lacks acknowledged writes. No replica was started. Put their ' +
         'latest directories back. If those are gone, run keelson snapshot restore ' +
-        `${quoteForShell(directory)} --data-dir with a new directory. To go back to the copies ` +
+        `${quoteForShell(directory)} ${restoreFlags(paths.root)}. To go back to the copies ` +
         `instead, and lose the later writes, move ${directory} aside.`,
     );
   }

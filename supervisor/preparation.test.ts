@@ -39,7 +39,8 @@ t.test('no new cluster is created beside the backups of an earlier one (S68)', a
 t.test('a cluster that has lost most replicas names what remains of it', async (t) => {
   const root = t.testdir({ data: {}, backups: {} });
   const paths = dataPaths(`${root}/data`);
-  const ensure = () => ensureClusterFile({ backupDir: `${root}/backups` } as ClusterOptions, paths);
+  const ensure = (selfHeal = false) =>
+    ensureClusterFile({ backupDir: `${root}/backups`, selfHeal } as ClusterOptions, paths);
   const cluster = await ensure();
   await t.resolves(ensure(), 'no replica has started');
   const members = cluster.members.map((each) => ({ ...each, hasStarted: true }));
@@ -49,13 +50,16 @@ t.test('a cluster that has lost most replicas names what remains of it', async (
   await t.resolves(ensure(), 'a quorum remains');
   rmSync(paths.member('replica-2'), { recursive: true });
   await t.rejects(ensure(), /replica-1, replica-2 is missing.* restore \S+replica-3 --data-dir/);
+  await t.rejects(ensure(), /replica-3 --data-dir NEW_DIR --keep-clients \S+data/);
+  await t.resolves(ensure(true), 'self-healing asks the remaining replica');
   mkdirSync(`${paths.member('replica-1')}/moved`, { recursive: true });
   writeFileSync(`${paths.member('replica-1')}/moved/member.json`, '');
   await t.rejects(ensure(), /moved is in the way. It holds a member's data, so keep it/);
   for (const name of ['replica-1', 'replica-3']) rmSync(paths.member(name), { recursive: true });
-  await t.rejects(ensure(), /only a backup can help/);
+  await t.rejects(ensure(), /only a backup can help.*--keep-clients/);
   writeFileSync(`${root}/backups/keelson-${cluster.clusterId}-20260131T120000Z.snapshot`, '');
-  await t.rejects(ensure(), /restore \S+T120000Z.snapshot$/);
+  for (const selfHeal of [false, true])
+    await t.rejects(ensure(selfHeal), /--keep-clients .* restore \S+T120000Z.snapshot$/);
   t.same(readdirSync(paths.root), ['cluster.json']);
 });
 

@@ -169,8 +169,7 @@ export async function ensureClusterFile(
           : '`keelson member remove NAME` for each member that is to go.'),
     );
   }
-  // Self-healing asks the remaining members, which know who votes.
-  if (options.selfHeal !== true) await rejectLostMajority(existing, paths, options.backupDir);
+  await rejectLostMajority(existing, paths, options);
   return existing.storage === 'etcd' ? setStorage(paths, undefined) : existing;
 }
 

@@ -38,7 +38,9 @@ export async function rejectBackupsOfUp(directory: string, dataDir: string): Pro
   throw new CommandError(
     `${dataDir} has no cluster, but ${directory} has the backup of one. If a volume is missing, ` +
       'mount it. To start empty on purpose, move the backups aside, or set another --backup-dir. ' +
-      `If the data is lost, choose a new --data-dir for keelson snapshot restore ${file}`,
+      'If the data is lost, restore it. If you have a copy of the lost pki/, pass the directory ' +
+      'that holds it as --keep-clients, so that kubeconfigs and tokens stay valid. Choose an ' +
+      `empty --data-dir for keelson snapshot restore ${file}`,
   );
 }
 

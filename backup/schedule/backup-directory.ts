@@ -125,6 +125,8 @@ export class BackupDirectory {
     const files = await backupFiles(directory);
     const other = files.findLast((each) => !each.isPartial && each.owner !== owner);
     if (other === undefined) return;
+    // Only a restore after that backup gives such a revision: it is the time in microseconds.
+    if ((await this.#options.revision()) >= other.timeMs * 1000) return;
     warn(
       `this cluster has no backup yet, but ${other.path} is one of another. If this one has ` +
         'started empty by mistake, stop it, and mount its volume or restore that file',

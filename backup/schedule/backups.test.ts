@@ -227,31 +227,28 @@ t.test('the backups of another founding are neither counted nor deleted (S69)', 
   t.same(readFileSync(join(bench.directory, named('130000'))), before, 'nor overwritten');
 });
 
-t.test(
-  "a new cluster of keelson up warns of another's backups, until it has its own",
-  async (t) => {
-    const bench = setUp(t);
-    mkdirSync(bench.directory, { recursive: true });
-    const files = bench.files({ owner: CLUSTER });
-    await files.list(NOON);
-    await writeSnapshot(join(bench.directory, named('100000', 'lost')));
-    await bench.files().list(NOON);
-    t.same(bench.lines, []);
-    await files.list(NOON);
-    await writeSnapshot(join(bench.directory, named('110000', CLUSTER)));
-    await files.list(NOON);
-    t.match(
-      bench.lines.join('\n'),
-      /^warn this cluster has no backup yet, but \S+lost\S+ is[^\n]*$/,
-    );
-    const find = earlierBackupFinder(bench.directory, {
-      clusterId: CLUSTER,
-      name: 'x',
-      members: [],
-    });
-    t.equal(await find(), join(bench.directory, named('110000', CLUSTER)));
-  },
-);
+t.test("a new cluster of up warns of another's backups, unless it has data", async (t) => {
+  const bench = setUp(t);
+  mkdirSync(bench.directory, { recursive: true });
+  const files = bench.files({ owner: CLUSTER });
+  await files.list(NOON);
+  await writeSnapshot(join(bench.directory, named('100000', 'lost')));
+  await bench.files().list(NOON);
+  bench.revision = NOON * 1000;
+  await files.list(NOON);
+  t.same(bench.lines, [], 'neither another form nor a restored cluster warns');
+  bench.revision = 200;
+  await files.list(NOON);
+  await writeSnapshot(join(bench.directory, named('110000', CLUSTER)));
+  await files.list(NOON);
+  t.match(bench.lines.join('\n'), /^warn this cluster has no backup yet, but \S+lost\S+ is[^\n]*$/);
+  const find = earlierBackupFinder(bench.directory, {
+    clusterId: CLUSTER,
+    name: 'x',
+    members: [],
+  });
+  t.equal(await find(), join(bench.directory, named('110000', CLUSTER)));
+});
 
 t.test('a machine does not back up another founding under its name (S69)', (t) => {
   const sources = (...conflicts: string[]) => {

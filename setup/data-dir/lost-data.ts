@@ -26,10 +26,11 @@ const RESTORE = 'run keelson snapshot restore with a backup and a new --data-dir
 /** For `keelson replica`, `up` and `serve`. */
 export const REPLICA_STEPS: LossSteps = {
   replace: ({ name }) =>
-    `Otherwise run keelson member remove ${name}, then keelson member add with a new name.`,
+    `Otherwise run keelson member remove ${name}, then keelson member add with a new name, ` +
+    'and keelson member promote --wait.',
   recovery:
     'stop the cluster, and run keelson snapshot restore with a backup or the directory of a ' +
-    'remaining replica, and a new --data-dir',
+    'remaining replica, and a new --data-dir. Under keelson up, add --keep-clients with the old one',
   restore: RESTORE,
 };
 
