@@ -145,7 +145,10 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
   await t.test('become a cluster with keys, leases and users', async (t) => {
     const { dataDir, stdout, stderr } = await restore(file, '--replicas=1', '--bump-revision=100');
     t.match(stdout, `${expected.keyValues.length} keys at revision ${expected.revision + 100}`);
-    t.match(stdout, 'Authentication is on. Users: 2, roles: 2, leases: 2.\nHistory is not kept');
+    t.match(
+      stdout,
+      /Leases: 2. The store's own users: 2, roles: 2, etcdctl auth: enabled.*\nHistory is not/,
+    );
     t.same([stderr, readdirSync(dataDir).sort()], ['', ['cluster.json', 'replica-1']]);
     await withState(join(dataDir, 'replica-1'), async (state) => {
       t.equal(digest((await state.ranges.list(ALL)).keyValues), digest(expected.keyValues));
@@ -383,7 +386,8 @@ t.test('a full etcd with 64 KiB pages', { skip: whyUnusable('etcd') ?? false }, 
   t.throws(() => etcdctl('x'.repeat(1_000_000), 'put', 'b'), /space exceeded/);
   etcdctl('', 'snapshot', 'save', file);
   t.equal(readFileSync(file).readUInt32LE(24), 65_536);
-  const { stdout, stderr } = await restore(file, '--replicas=1');
-  t.match(stdout, /with 1 keys at revision \d{16}.\nAuthentication is off./);
+  const { stdout, stderr } = await restore(file);
+  t.match(stdout, /with 1 keys at revision \d{16}.\n.*auth: disabled. The Kubernetes API checks/);
+  t.match(stdout, '(replicas: 1)', 'as many as etcd had members');
   t.match(stderr, /^Warning: etcd had the alarm NOSPACE on member \w+.*browse a Kubernetes/s);
 });

@@ -8,6 +8,7 @@ import type { OnProgress } from '../file/progress';
 import type { Restorable } from '../state/restore';
 import { isEtcdSnapshot, openSnapshotFile, readState } from '../file/snapshot-file';
 import { trailingDigest, verifiedDigest } from '../file/snapshot-file';
+import { readSnapshotMembers } from '../file/snapshot-members';
 import type { Revision } from '../../store/kv';
 import { isLegacySnapshot } from '../../store/legacy';
 import { ForeignSnapshot, type ForeignChange, type ForeignState } from '../../store/state';
@@ -34,6 +35,8 @@ export interface SnapshotSource {
   /** The path of a file in today's format, which is not verified yet, or the content of another. */
   readonly snapshot: string | Restorable;
   readonly isFromEtcd: boolean;
+  /** How many members its cluster had, or 0 if it does not tell. */
+  readonly countMembers: () => Promise<number>;
   /** Known once the snapshot has been read. */
   readonly warnings: () => readonly string[];
 }
@@ -49,8 +52,9 @@ export async function withKeelsonSnapshot<T>(
   const isDirectory = existsSync(source) && statSync(source).isDirectory();
   const path = isDirectory ? findDatabase(source) : source;
   if (await isEtcdSnapshot(path)) return withDatabase(path, options, use);
-  const own = { isFromEtcd: false, warnings: () => [] };
   const file = await openSnapshotFile(path);
+  const countMembers = async (): Promise<number> => (await readSnapshotMembers(file)).length;
+  const own = { isFromEtcd: false, countMembers, warnings: () => [] };
   if (!isLegacySnapshot(file.header)) return use({ ...own, snapshot: path });
   const digest = await verifiedDigest(file, options.onProgress);
   const pieces = () => counted(readState(file), options.onProgress);
@@ -73,7 +77,9 @@ async function withDatabase<T>(
     const isStrict = doubt !== undefined || options.keepsHistory;
     const open = (): EtcdState => readDatabase(database, isStrict, options.tokenSeed);
     const snapshot = new ForeignSnapshot(open, { ...options, madeMs: origin?.madeMs ?? 0 });
-    const { alarms } = open();
+    const { alarms, memberCount } = open();
+    // keelson lists no members in such a file, but notes their logs.
+    const countMembers = () => Promise.resolve(origin?.logs?.length ?? memberCount);
     const warnings = (): string[] => [
       ...(origin === undefined ? alarms : []).map(
         (alarm) => `etcd had the alarm ${alarm}. Alarms are not restored.`,
@@ -86,7 +92,7 @@ async function withDatabase<T>(
       ...(doubt === undefined ? [] : [doubt]),
       ...(origin?.mayBeStale ? [`${path} was saved without a leader, so it may be stale.`] : []),
     ];
-    return await use({ snapshot, isFromEtcd: origin === undefined, warnings });
+    return await use({ snapshot, isFromEtcd: origin === undefined, countMembers, warnings });
   } finally {
     closeSync(descriptor);
   }

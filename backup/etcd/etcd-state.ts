@@ -25,6 +25,7 @@ import { Alarm, Lease, Role, User } from './generated/records';
 export interface EtcdState extends ForeignState {
   /** The active alarms, such as `NOSPACE on member 8e9e05c52164694d`. */
   readonly alarms: readonly string[];
+  readonly memberCount: number;
   /** By lease id, the part of the TTL that had elapsed when keelson wrote the record. */
   readonly notedSeconds: ReadonlyMap<string, number>;
 }
@@ -55,6 +56,7 @@ export function readEtcdState(database: Bbolt, isStrict: boolean, tokenSeed: str
     refuse: (what) => new RangeError(what),
     ...readLeases(database),
     auth: readAuth(database, isStrict, tokenSeed),
+    memberCount: [...database.entries('members')].length,
     alarms: [...database.entries('alarm')].map(({ key }) => {
       const { type, memberId } = Alarm.decode(key);
       const name = Object.entries(ALARM_TYPES).find(([, each]) => each === type)?.[0];

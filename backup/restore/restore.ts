@@ -8,6 +8,7 @@ import { randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { RealClock, realCredentials, systemRandom } from '../../base/node';
+import type { Random } from '../../base/ports/random';
 import { createLog } from '../../raft';
 import type { RevisionSettings } from '../../store/first-revision';
 import { walOptions } from '../state/offline-member';
@@ -21,7 +22,6 @@ import {
 } from '../state/restore';
 import { deferLog, markProvisional } from '../../store/replica';
 import { LOOPBACK } from '../../setup/settings/cluster-options';
-import { DEFAULT_REPLICAS } from '../../setup/settings/cluster-settings';
 import { buildDirectory } from '../../setup/data-dir/build-directory';
 import {
   dataPaths,
@@ -45,6 +45,7 @@ import { planCluster, type MachinesOptions } from '../../setup/machines/plan';
 import { readKeptClients } from './kept-clients';
 import { withMemberSnapshot } from '../save/member-snapshot';
 import { withNewStorage, withStoppedMember } from '../offline/open-member';
+import { replicasFor } from './replica-count';
 import { findMemberDirectory } from './restore-source';
 
 export interface RestoreSettings extends RevisionSettings {
@@ -56,7 +57,7 @@ export interface RestoreSettings extends RevisionSettings {
 }
 
 export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions> {
-  /** The number of replicas of a local cluster; unused with `members`. */
+  /** The number of replicas of a local cluster; unused with `members`. Default: as before. */
   readonly replicas?: number | undefined;
   /** The data directory of `keelson up` whose API credentials and settings are to stay. */
   readonly keepClients?: string;
@@ -86,21 +87,25 @@ export async function restoreCluster(
   path: string,
   options: RestoreOptions,
   onProgress?: OnProgress,
-): Promise<Restored & { readonly cluster: ClusterFile }> {
+): Promise<Restored & { readonly cluster: ClusterFile; readonly notes: readonly string[] }> {
   const { root } = dataPaths(options.dataDir);
   const { keepClients } = options;
   const kept =
     keepClients === undefined
       ? undefined
       : await readKeptClients(keepClients, new RealClock().wallMs());
-  const cluster = {
-    ...(await restoredCluster({ ...options, replicas: options.replicas ?? kept?.replicas })),
-    ...(kept?.ports && { ports: kept.ports }),
-  };
-  const isLocal = cluster.machines === undefined;
+  const { random } = systemRandom();
+  const onMachines = plannedMachines(options, random);
+  const isLocal = onMachines === undefined;
   const tokenSeed = realCredentials().makeSecret();
   const settings = { path, ...options, tokenSeed, onProgress };
-  const restored = await restoreInto(root, settings, async (building, plan) => {
+  const restored = await restoreInto(root, settings, async (building, plan, source) => {
+    const replicas = async (): Promise<number> =>
+      options.replicas ?? replicasFor(kept?.memberCount || (await source.countMembers()));
+    const cluster = {
+      ...asStarted(onMachines ?? (await newCluster(await replicas(), LOOPBACK, random))),
+      ...(kept?.ports && { ports: kept.ports }),
+    };
     kept?.writeTo(building);
     if (isLocal) writeClusterFile(building, cluster);
     else await createAdminDirectory(building, cluster, new RealClock().wallMs());
@@ -112,7 +117,8 @@ export async function restoreCluster(
     }
     return { ...(state as RestoredState), cluster };
   });
-  return { ...restored, warnings: [...restored.warnings, ...(kept?.warnings ?? [])] };
+  const warnings = [...restored.warnings, ...(kept?.warnings ?? [])];
+  return { ...restored, notes: kept?.notes ?? [], warnings };
 }
 
 /**
@@ -166,7 +172,7 @@ export function restoreInto<T>(
       readonly path: string;
       readonly requireRoom?: Parameters<typeof buildDirectory>[3];
     },
-  fill: (building: DataPaths, plan: RestorePlan) => Promise<T>,
+  fill: (building: DataPaths, plan: RestorePlan, source: SnapshotSource) => Promise<T>,
 ): Promise<T & Omit<Restored, keyof RestoredState>> {
   const {
     path,
@@ -187,9 +193,10 @@ export function restoreInto<T>(
       onProgress,
       requestBytesMax,
     };
-    return withSnapshot(path, settings, async ({ snapshot, isFromEtcd, warnings }) => {
+    return withSnapshot(path, settings, async (source) => {
+      const { snapshot, isFromEtcd, warnings } = source;
       const plan = await planRestore(snapshot, options, onProgress);
-      const filled = await fill(building, plan);
+      const filled = await fill(building, plan, source);
       const { keys, revision } = plan;
       return { ...filled, isFromEtcd, warnings: warnings(), root, keys, revision };
     });
@@ -208,7 +215,9 @@ async function withSnapshot<T>(
   const lag = `The data is that of ${directory}. It lacks any writes that did not reach this member.`;
   return withStoppedMember(directory, 'restore', (_member, held) =>
     withMemberSnapshot(held, options, ({ path, warnings }) =>
-      use({ snapshot: path, isFromEtcd: false, warnings: () => [...warnings, lag] }),
+      withKeelsonSnapshot(path, options, (own) =>
+        use({ ...own, warnings: () => [...warnings, lag] }),
+      ),
     ),
   );
 }
@@ -244,16 +253,15 @@ export function writeMember(
   });
 }
 
-async function restoredCluster(options: RestoreOptions): Promise<ClusterFile> {
+/** Undefined for a local cluster. */
+function plannedMachines(options: RestoreOptions, random: Random): ClusterFile | undefined {
   const { members, apiPort, tlsSan, loadBalancer } = options;
-  if (members === undefined && (apiPort ?? tlsSan ?? loadBalancer) !== undefined) {
-    throw new CommandError('--api-port, --load-balancer and --tls-san require --members.');
-  }
-  const { random } = systemRandom();
-  const cluster =
-    members === undefined
-      ? await newCluster(options.replicas ?? DEFAULT_REPLICAS, LOOPBACK, random)
-      : planCluster(randomHexId(random), { ...options, members });
-  // They have their logs: an empty directory from now on is lost data (R66).
+  if (members !== undefined) return planCluster(randomHexId(random), { ...options, members });
+  if ((apiPort ?? tlsSan ?? loadBalancer) === undefined) return undefined;
+  throw new CommandError('--api-port, --load-balancer and --tls-san require --members.');
+}
+
+/** Restored members have their logs: an empty directory from now on is lost data (R66). */
+function asStarted(cluster: ClusterFile): ClusterFile {
   return { ...cluster, members: cluster.members.map((each) => ({ ...each, hasStarted: true })) };
 }

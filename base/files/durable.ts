@@ -75,7 +75,7 @@ export async function replaceFile<T>(
 }
 
 /** See {@link replaceFile}. */
-export function replaceFileSync(path: string, temporary: string, text: string): void {
+export function replaceFileSync(path: string, temporary: string, text: string | Uint8Array): void {
   try {
     const fd = fs.openSync(temporary, 'w', FILE_MODE);
     try {

@@ -142,7 +142,7 @@ export function holdDirectory(path: string, expectedId?: string): HeldDirectory 
  * Replaces a file in one step, readable by its owner alone. It is on the disk before it has its
  * name: else a power cut could leave the name with nothing behind it.
  */
-export function writePrivateFile(path: string, text: string): void {
+export function writePrivateFile(path: string, text: string | Uint8Array): void {
   atOwnPath(path, (at) => {
     removeAbandonedFiles(dirname(at), basename(at));
     replaceFileSync(at, temporaryOf(at), text);

@@ -107,12 +107,12 @@ function registerRestore(snapshot: Command): void {
     )
     .option(
       '--replicas <n>',
-      'number of replicas: 1, 3, 5 or 7 (default: 3, or as with --keep-clients)',
+      'number of replicas: 1, 3, 5 or 7 (default: as in the old cluster, or 3 if that is unknown)',
       replicaCount,
     )
     .option(
       '--keep-clients <dir>',
-      'old data directory of keelson up; keeps its kubeconfigs and tokens valid, and its settings and number of replicas',
+      'old data directory of keelson up; keeps its kubeconfigs and tokens valid, and its settings and ports',
     )
     .addOption(membersOption().conflicts(['replicas', 'keepClients']))
     .option(

@@ -1,7 +1,7 @@
 /** `keelson snapshot restore --keep-clients`: the API's clients need no change. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { Kubectl } from '../../../cluster-test/launch/kubectl';
 import { keelson, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
 import { readKeptClients } from '../../../backup/restore/kept-clients';
@@ -12,17 +12,39 @@ import { dataPaths } from '../../../setup/data-dir/data-directory';
 import { readStoredSettings, SETTINGS_FILE } from '../../../setup/data-dir/settings-file';
 import { writeRotationState } from '../../../setup/pki/rotation-state';
 
+const ENCRYPTION = `
+apiVersion: apiserver.config.k8s.io/v1
+kind: EncryptionConfiguration
+resources:
+  - resources: [secrets]
+    providers: [secretbox: {keys: [{name: one, secret: ${Buffer.alloc(32, 1).toString('base64')}}]}]`;
+
+/** The first Secret is still readable, and a new one is stored encrypted. */
+async function checkEncryption(t: Test, cluster: ProcessCluster, name: string): Promise<void> {
+  const kubectl = cluster.kubectl();
+  t.equal(await kubectl.ok(['get', 'secret/first', '-ojsonpath={.data.a}']), btoa('b'), name);
+  await kubectl.ok(['create', 'secret', 'generic', name]);
+  const { stdout } = await cluster.kv('get', `/registry/secrets/default/${name}`);
+  t.match(stdout, /^k8s:enc:secretbox:v1:one:/, name);
+}
+
 t.test('kubeconfigs and tokens outlast the loss of the data, and a watch gets 410', async (t) => {
-  const root = t.testdir();
+  const root = t.testdir({ old: { 'keys.yaml': ENCRYPTION } });
   const at = (...names: string[]): string => join(root, ...names);
-  const old = await ProcessCluster.start(['--replicas=1', '--quota-bytes=1GiB'], {
-    dataDir: at('old'),
-  });
+  const settings = ['--replicas=1', '--quota-bytes=1GiB'];
+  const old = await ProcessCluster.start(
+    [...settings, `--encryption-provider-config=${at('old', 'keys.yaml')}`],
+    { dataDir: at('old') },
+  );
   t.teardown(() => old.destroy());
   const admin = old.kubectl();
   await admin.ok(['create', 'serviceaccount', 'robot']);
   const token = (await admin.ok(['create', 'token', 'robot'])).trim();
   await keelson(['kubeconfig', 'alice', at('alice'), '--data-dir', at('old')]);
+  await admin.ok(['create', 'secret', 'generic', 'first', '--from-literal=a=b']);
+  await old.stop();
+  await old.up();
+  await checkEncryption(t, old, 'after-restart');
   const saved = await keelson([
     'snapshot',
     'save',
@@ -39,9 +61,12 @@ t.test('kubeconfigs and tokens outlast the loss of the data, and a watch gets 41
   const { stdout } = await keelson(['snapshot', 'restore', at('backup'), ...flags]);
   t.match(stdout, /\(replicas: 1\).*Kubeconfigs and service account tokens/s);
   t.equal(readFileSync(at('new', '.gitignore'), 'utf8'), '*\n');
+  t.match(stdout, 'encryption-provider-config now names keys.yaml in the new directory');
+  rmSync(at('old', 'keys.yaml'));
   const restored = await ProcessCluster.start([], { dataDir: at('new') });
   t.teardown(() => restored.destroy());
   t.match(restored.output, `--quota-bytes=${2 ** 30}`);
+  await checkEncryption(t, restored, 'after-restore');
   const alice = new Kubectl(at('alice'));
   t.match(await alice.ok(['auth', 'whoami']), 'alice');
   const text = readFileSync(at('alice'), 'utf8').replace(/client-cert.*/s, `token: ${token}\n`);
@@ -59,24 +84,24 @@ t.test('kubeconfigs and tokens outlast the loss of the data, and a watch gets 41
   t.notOk(existsSync(at('x')));
 });
 
-t.test('the old directory is checked, and its paths keep their meaning', async (t) => {
+t.test('the old directory is checked, and its settings are taken over', async (t) => {
   const flags = { replicas: 5, 'token-file': 'tokens', 'audit-log-path': '-', port: 1 };
   const root = t.testdir({ old: { [SETTINGS_FILE]: JSON.stringify({ flags }) }, new: {} });
   const old = dataPaths(join(root, 'old'));
   await (await prepareCluster({ ...LOCAL_DEFAULTS, dataDir: old.root, replicas: 5 })).close();
   const read = (directory = old.root) => readKeptClients(directory, Date.now());
   const kept = await read();
-  t.equal(kept.replicas, 5);
+  t.equal(kept.memberCount, 5);
   t.equal(kept.warnings.length, 1);
-  t.match(kept.warnings[0], /token-file still points into/);
+  t.match(kept.warnings[0], /token-file now names tokens .* is missing, so put it there/);
   kept.writeTo(dataPaths(join(root, 'new')));
-  const expected = { 'token-file': join(old.root, 'tokens'), 'audit-log-path': '-', port: 1 };
+  const expected = { 'token-file': 'tokens', 'audit-log-path': '-', port: 1 };
   t.strictSame(readStoredSettings(join(root, 'new')).flags, expected);
 
   rmSync(old.cluster);
   writeRotationState(old.pki, { step: 'reissue', isComplete: true });
   t.match(await read(), {
-    replicas: undefined,
+    memberCount: 0,
     warnings: [/trusts both/, /token-file/, /no cluster.json/],
   });
   writeFileSync(join(old.pki, 'api-ca.key'), readFileSync(join(old.pki, 'store-ca.key')));

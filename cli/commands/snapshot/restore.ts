@@ -43,6 +43,7 @@ export async function runSnapshotRestore(path: string, flags: RestoreFlags): Pro
   const { root, cluster, isFromEtcd, hasKubernetesObjects } = restored;
   const what = `cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length})`;
   printRestored(what, restored, flags);
+  for (const note of restored.notes) print(note);
   if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster, hasKubernetesObjects);
   else {
     print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
@@ -87,8 +88,9 @@ function printRestored(what: string, restored: Restored, { bumpRevision }: Revis
   const { keys, revision, compactRevision, leases, auth, warnings } = restored;
   print(`Restored ${what} with ${keys} keys at revision ${revision}.`);
   print(
-    `Authentication is ${auth.isEnabled ? 'on' : 'off'}. ` +
-      `Users: ${auth.users.size}, roles: ${auth.roles.size}, leases: ${leases}.`,
+    `Leases: ${leases}. The store's own users: ${auth.users.size}, roles: ${auth.roles.size}, ` +
+      `etcdctl auth: ${auth.isEnabled ? 'enabled' : 'disabled'}.` +
+      (restored.hasKubernetesObjects ? ' The Kubernetes API checks its clients separately.' : ''),
   );
   print(
     bumpRevision === 0

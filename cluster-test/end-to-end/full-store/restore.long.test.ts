@@ -37,7 +37,7 @@ t.test('a restored store is emptied through leader kills', options, async (t) =>
   await source.capped('etcdctl snapshot save', () => promisify(execFile)('etcdctl', save));
   await source.processes.stop();
 
-  const args = [KEELSON, 'snapshot', 'restore', file, '--data-dir', restored];
+  const args = [KEELSON, 'snapshot', 'restore', file, '--data-dir', restored, '--replicas=3'];
   const child = spawn(process.execPath, args, { stdio: 'ignore' });
   const memory = new ResidentMemory(() => [child.pid!]);
   t.strictSame(await once(child, 'exit'), [0, null]);

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { Test } from 'tap';
 import { KEELSON, ProcessCluster } from '../../launch/process-cluster';
 import { outputOf } from '../command';
+import { LAST_RELEASE } from '../release';
 import type { Opening } from './forms/form';
 import { manifestsIn, readObjects, recordedObjectsIn } from './forms/objects';
 import { checkBackupsWithUsers } from './test-form';
@@ -28,11 +29,29 @@ async function checkObjects(t: Test, folder: string, dataDir: string): Promise<v
   }
 }
 
+/** The directory has no settings and no ports yet. It must keep those of its next start. */
+async function checkRemembering(t: Test, { folder }: Opening): Promise<void> {
+  const dataDir = join(folder, 'data');
+  const cluster = await ProcessCluster.start(['--quota-bytes=1GiB'], { dataDir });
+  const ports = () =>
+    cluster.upFile().processes.map(({ addresses, metrics }) => [addresses, metrics]);
+  try {
+    const before = ports();
+    await cluster.stop();
+    await cluster.up();
+    t.match(cluster.output, `--quota-bytes=${2 ** 30}`, 'a setting is remembered');
+    t.strictSame(ports(), before, 'the ports stay');
+  } finally {
+    await cluster.stop();
+  }
+}
+
 /** Verifies the members, and checks the objects and backups of a cluster that was stopped. */
 export async function checkUp(t: Test, opening: Opening): Promise<void> {
   const { folder, ending } = opening;
   await t.resolves(outputOf(KEELSON, 'verify', join(folder, 'data')), 'the members verify');
   if (ending !== 'stopped') return;
+  if (opening.release === LAST_RELEASE) await checkRemembering(t, opening);
   await checkObjects(t, folder, join(folder, 'data'));
   await checkBackupsWithUsers(t, opening);
 
