@@ -38,7 +38,7 @@ export type Defer = (release: () => unknown) => void;
  * Runs `start`, and releases what it deferred, in reverse order, when the service is closed or
  * fails to start. A failed start thus leaves no lock, port or timer in the caller's process.
  */
-export async function startService<Service extends Omit<RunningService, 'close'>>(
+export async function startService<Service extends object>(
   logger: Logger,
   start: (defer: Defer) => Promise<Service>,
 ): Promise<Service & Pick<RunningService, 'close'>> {

@@ -29,6 +29,7 @@ export async function requireNotRejected({ disk, directory = 'DIR' }: Options): 
   if (saved === undefined) return;
   const verdict = fromUtf8(saved).trim();
   const path = `${directory}/${REJECTED_FILE}`;
+  if (verdict.includes(path)) throw raftError('RAFT_DIRECTORY_UNUSABLE', verdict);
   // A verdict on two histories says itself when the file may go.
   const remedy = verdict.includes(`"${REJECTED_FILE}"`)
     ? `This member's file is ${path}`

@@ -105,7 +105,7 @@ export class PeerRuns implements Runs {
   }
 
   onRejected(peerId: string, { code, message }: Refusal): void {
-    if (code !== CLOSE_CODES.oldCopy) return;
+    if (code !== CLOSE_CODES.oldCopy && code !== CLOSE_CODES.oldIncarnation) return;
     this.#options.onOldCopy?.(oldCopyError(`member ${peerId} has seen it further: ${message}`));
   }
 

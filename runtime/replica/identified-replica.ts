@@ -1,7 +1,5 @@
 /** Starts a replica of `keelson replica`, `up` or `serve`, after its first start if it is empty. */
 import { CommandError } from '../../base/failure';
-import { ConnectionLimit } from '../../base/node/network/connection-limit';
-import type { HeldDirectory } from '../../base/node/disk/held-directory';
 import { RAFT_PROFILES } from '../../raft';
 import { redialMsOf } from '../../raft/service';
 import type { MemberAddress } from '../../store/membership';
@@ -9,7 +7,6 @@ import type { FirstIdentity } from '../../store/replica';
 import { withMembers } from '../../setup/machines/plan';
 import {
   dataPaths,
-  holdDirectory,
   requireClusterFile,
   updateClusterFile,
   type ClusterFile,
@@ -18,19 +15,19 @@ import {
 import { hasHadLog, REPLICA_STEPS } from '../../setup/data-dir/lost-data';
 import { lacksData, writeMemberFile } from '../../setup/data-dir/member-file';
 import { enterService } from './promotion';
+import type { FirstStart } from '../member/start-store-member';
 import { loadOnce } from '../../setup/pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { membershipOf } from './member-identity';
 import { sharedPort } from './member-network';
 import { isUnusedRestore, setAsideIfReused } from './reused-bundle';
-import { startEmpty, type EmptyStartOptions } from './start-empty';
 import {
   explainListenFailure,
   startReplica,
   type RunningReplica,
   type StartReplicaOptions,
 } from './start-replica';
-import { WAITING_WEB, withMetricsPorts } from './waiting-probes';
+import { askAsServer, WAITING_WEB, type WaitingServer } from './waiting-probes';
 
 const ADD = 'Check the addresses of the members. To add this one, run keelson member add.';
 
@@ -58,9 +55,7 @@ export async function startIdentifiedReplica(
     ...given,
     existing: given.existing === true || listed?.own.hasStarted === true,
   };
-  const held = await identifyIfEmpty(options, listed, context).catch(explainListenFailure);
-  const starting = startReplica({ ...options, directoryId: held?.id }, context);
-  const service = await starting.finally(() => held?.close());
+  const service = await startReplica(options, context, await planFirst(options, listed, context));
   if (options.selfHeal !== true) return service;
   const stop = new AbortController();
   // A rejection is a bug, and ends the process.
@@ -80,13 +75,13 @@ function listedMember({ dataDir, name, ...flags }: StartReplicaOptions): ListedM
   return own && { cluster, own };
 }
 
-/** Returns the directory for which it has found an identity. The caller closes it. */
-async function identifyIfEmpty(
+/** Undefined if the member has data, or its peers cannot help. */
+async function planFirst(
   options: IdentifiedReplicaOptions,
   listed: ListedMember | undefined,
   context: ServiceContext,
-): Promise<HeldDirectory | undefined> {
-  const { selfHeal = false, listen: listenAddress, backupDir } = options;
+): Promise<FirstStart | undefined> {
+  const { selfHeal = false, listen: listenAddress, metricsListen, backupDir } = options;
   const { config, directory, tls, redirects } = membershipOf(options);
   const isRestored = selfHeal && isUnusedRestore(directory);
   if (!isRestored && !lacksData(directory)) return undefined;
@@ -102,7 +97,7 @@ async function identifyIfEmpty(
     await setAsideIfReused({ ...listed, directory, backupDir, network }, context);
     if (!lacksData(directory)) return undefined;
   }
-  const settings: EmptyStartOptions = {
+  const settings: WaitingServer['options'] = {
     intent: isHealing ? 'heal' : 'found',
     name: config.name,
     members: config.peers,
@@ -111,24 +106,13 @@ async function identifyIfEmpty(
     mayFound,
     listenMs: isUp ? 0 : redialMsOf(RAFT_PROFILES[options.profile]),
     location: directory,
-    recovery: REPLICA_STEPS.recovery,
     remedies: { replace: () => replaceRemedy(config, listed), add: ADD, adopt: ADD },
-    otherFiles: 'rejected',
-    backupDir,
   };
-  const connections = new ConnectionLimit({ ...context, isOnlyMember: true });
-  const held = holdDirectory(directory);
-  try {
-    await withMetricsPorts({ plain: options.metricsListen, ports, connections }, () =>
-      startEmpty(held, settings, { ...context, network }, (identity, anchored) => {
-        if (identity.kind === 'added') storeHealed(options, identity, anchored);
-      }),
-    );
-    return held;
-  } catch (error) {
-    held.close();
-    throw error;
-  }
+  const store: WaitingServer['store'] = (identity, anchored) => {
+    if (identity.kind === 'added') storeHealed(options, identity, anchored);
+  };
+  const server = { ports, metricsListen, backupDir, options: settings, store };
+  return (ask) => askAsServer(ask, server, context).catch(explainListenFailure);
 }
 
 function replaceRemedy(member: MemberAddress, listed: ListedMember | undefined): string {

@@ -1,50 +1,38 @@
-/** Wires up one member of the store, Raft and all, on its own data directory. */
+/** Wires up what a member adds as a server: its ports, certificates, etcd API and metrics. */
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
-import {
-  ConnectionLimit,
-  openFilesLimit,
-  realCredentials,
-  RealDisk,
-  systemRandom,
-} from '../../base/node';
-import { requireSync } from '../../base/node/disk/denial';
+import { ConnectionLimit, type HeldDirectory } from '../../base/node';
 import type { SameUserOptions } from '../../base/node/network/same-user/same-user-guard';
-import { delay, type Cancel, type Clock } from '../../base/ports/clock';
-import type { DirectoryLock } from '../../base/ports/disk';
 import { RAFT_PROFILES } from '../../raft';
-import { LevelEngineSet } from '../../store/engine/level/level-engine-set';
 import { isMeantToVote } from '../../store/member-id';
 import type { Replica, ReplicaConfig } from '../../store/replica';
 import { tuningWith } from '../../store/tuning';
-import { dataPaths, holdDirectory } from '../../setup/data-dir/data-directory';
-import { ETCD_STEPS, hasHadLog, noteLogCreated } from '../../setup/data-dir/lost-data';
+import { dataPaths } from '../../setup/data-dir/data-directory';
 import { rejectLostData, REPLICA_STEPS } from '../../setup/data-dir/lost-data';
-import { checkMemberFile, lacksData } from '../../setup/data-dir/member-file';
-import { ownDirectory } from '../../setup/data-dir/own-directories';
+import { lacksData } from '../../setup/data-dir/member-file';
+import {
+  startStoreMember,
+  type FirstStart,
+  type StoreForm,
+  type StoreSite,
+} from '../member/start-store-member';
 import { followMembership } from '../../setup/machines/membership';
-import { prepareUndo } from '../../setup/data-dir/undo-first-start';
 import type { DataOptions, SlowOptions } from '../../setup/settings/options';
 import { CertificateReloader } from '../../setup/pki/certificate-reloader';
 import { withLoadedFiles } from '../../setup/pki/loaded-files';
-import { startService, type Defer, type RunningService, type ServiceContext } from '../service';
+import type { RunningService, ServiceContext } from '../service';
 import { BackupReport } from './backup-report';
 import { bufferSizes } from './buffer-sizes';
-import { ClusterLog } from './cluster-log';
 import { EtcdFace, type LoginOptions } from './etcd-api';
 import { attachHarness } from './harness';
 import { historyOf, UNDELETE_KEPT_MS } from './history';
 import { joinLoginOf } from './join-login';
-import { KnownPeers } from './known-peers';
 import { membershipOf, type IdentityOptions, type Membership } from './member-identity';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { MetricsPorts, tryMetricsPorts } from './metrics-ports';
 import { neighboursOf } from './neighbours';
-import { observeCluster } from './observe-cluster';
 import { olderCopiesBeside } from './older-copies';
-import { openOnFullDisk } from './open-on-full-disk';
 import { hasCertifiedPeers } from './ports';
-import { probeLevel } from './probe-level';
 import { replicaPages } from './replica-listener';
 import { ReplicaMetrics } from './replica-metrics';
 import { SeparatePorts } from './separate-ports';
@@ -52,8 +40,6 @@ import { SlowStart } from './slow-start';
 
 export interface StartReplicaOptions extends IdentityOptions, DataOptions, SlowOptions {
   readonly existing?: boolean;
-  /** The `id` of the member's directory, if the caller has looked at it and still holds it. */
-  readonly directoryId?: string | undefined;
   readonly tuning?: ReplicaTuning;
   /** Keeps other local users from a single port without TLS. */
   readonly sameUser?: SameUserOptions;
@@ -81,47 +67,51 @@ export interface RunningReplica extends RunningService {
 export const PROFILES = RAFT_PROFILES;
 
 /** A predecessor that is still stopping holds the directory for a moment. */
-const LOCK_WAIT_MS = 5_000;
-const LOCK_RETRY_MS = 50;
+const LOCK = { waitMs: 5_000, remedy: 'Stop it first.' };
 
 /** Starts a replica in this process. Resolves once it is listening. */
-export function startReplica(
+export async function startReplica(
   options: StartReplicaOptions,
   context: ServiceContext,
+  firstStart?: FirstStart,
 ): Promise<RunningReplica> {
-  return startService(context.logger, (defer) => assemble(options, context, defer));
+  const { config, directory } = membershipOf(options);
+  const steps = REPLICA_STEPS;
+  // Before the directory is created: one that is moved back would end up inside it.
+  if (!firstStart) rejectLostData(directory, config, { steps, hasRun: options.existing });
+  return startServer({ directory, steps, firstStart }, () => options, context);
 }
 
-async function assemble(
-  options: StartReplicaOptions,
+/** Like `startReplica`, with options that follow from the locked directory. */
+export function startServer(
+  form: Pick<StoreForm<unknown>, 'directory' | 'directoryId' | 'steps' | 'firstStart'>,
+  optionsOf: (held: HeldDirectory) => StartReplicaOptions,
   context: ServiceContext,
-  defer: Defer,
+): Promise<RunningReplica> {
+  const metrics = new ReplicaMetrics(context.clock);
+  const disk = { onLogSync: metrics.onLogSync };
+  const identify = (held: HeldDirectory): Identity => {
+    const options = optionsOf(held);
+    return { ...membershipOf(options), options };
+  };
+  return startStoreMember(
+    { ...form, disk, identify, lock: LOCK, otherFiles: 'rejected', undoes: 'store' },
+    context,
+    (site, identity) => assemble(site, identity, metrics, context),
+  );
+}
+
+type Identity = Membership & { readonly options: StartReplicaOptions };
+
+async function assemble(
+  { held, disk, defer, open }: StoreSite,
+  { options, ...membership }: Identity,
+  metrics: ReplicaMetrics,
+  context: ServiceContext,
 ): Promise<Omit<RunningReplica, 'close'>> {
-  const { clock, random, logger } = context;
-  requireSync();
-  const membership = membershipOf(options);
-  const { config, directory } = membership;
-  const metrics = new ReplicaMetrics(clock);
+  const { clock, logger } = context;
+  const { config, directory, redirects, bundle } = membership;
   const isEtcdMember = options.ports !== undefined;
-  const steps = isEtcdMember ? ETCD_STEPS : REPLICA_STEPS;
-  // Before the directory is created: one that is moved back would end up inside it.
-  rejectLostData(directory, config, { steps, hasRun: options.existing });
-  const held = holdDirectory(directory, options.directoryId);
-  defer(() => held.close());
-  defer(ownDirectory(held));
-  // A stop just after a loss must not pass for a clean one.
-  defer(() => held.confirm());
-  const disk = RealDisk.on(held, { onLogSync: metrics.onLogSync });
-  await disk.makeDirectory('');
-  const lock = await takeMemberDirectory(disk, directory, clock);
-  defer(() => lock.release());
-  defer(() => disk.close());
-  const undo = prepareUndo(held, 'store');
-  let hasListened = false;
-  defer(() => {
-    if (!hasListened) undo();
-  });
-  held.useSync((at) => checkMemberFile(at, config));
   const certificates = new CertificateReloader(context);
   defer(() => certificates.close());
   const etcd = new EtcdFace(clock, metrics.etcdCalls.meterCall);
@@ -142,12 +132,8 @@ async function assemble(
   });
   const { network, originOf, clientUrls, scheme, peerUrlsOf, holderOf, traffic } = ports;
   const { login, ...tuning } = options.tuning ?? {};
-  const { quotaBytes } = options;
   const sizes = bufferSizes(options.retainedLogBytes);
   const { flushBytes } = sizes.memory;
-  const thresholds = tuningWith({ flushBytes, ...attachHarness() });
-  const filesLimit = openFilesLimit();
-  const known = new KnownPeers(directory, config.peers, logger);
   const metricsOptions = { plain: options.metricsListen, ports, connections };
   // They open last, when peers may know a new member's log, which must then stay.
   if (held.useSync(lacksData)) await tryMetricsPorts(metricsOptions);
@@ -157,13 +143,11 @@ async function assemble(
   const onSlow = (): void => void metricsPorts.listen().catch(() => undefined);
   // A start can wait long, for a rebuild or for disk space.
   const slow = new SlowStart({ network, address: config.address, clock, logger, onSlow });
-  const lost = held.whenLost(clock);
-  const opening = openOnFullDisk({
+  const opening = open({
     config: {
       ...config,
       ...proofsOf(options, membership),
-      // Its votes were in the log, even if state and log are gone together (R66).
-      isLogCreationAllowed: options.existing !== true && !held.useSync(hasHadLog),
+      isLogCreationAllowed: options.existing !== true,
       ...keptBy(options),
       slowThresholds: {
         applyMs: options.warningApplyDuration,
@@ -171,15 +155,9 @@ async function assemble(
       },
       ...sizes,
       ...tuning,
-      tuning: thresholds,
-      rememberedPeers: known.remembered,
+      tuning: tuningWith({ flushBytes, ...attachHarness() }),
       votesOnceCaughtUp: !isEtcdMember || isMeantToVote(config.memberId),
     },
-    clock,
-    random,
-    logRandom: systemRandom().random,
-    disk,
-    directory,
     olderCopies: () => olderCopiesBeside(directory),
     neighbours: options.members === undefined ? neighboursOf(membership) : [],
     network: slow.network,
@@ -187,30 +165,22 @@ async function assemble(
     originOf,
     clientUrls,
     peerUrlsOf,
-    credentials: realCredentials(),
     hasDirectClients: () => etcd.isUsed,
-    createEngines: () =>
-      new LevelEngineSet({
-        disk,
-        root: directory,
-        clock,
-        logger,
-        quotaBytes,
-        tuning: thresholds,
-        onWrite: metrics.onWrite,
-        openFilesLimit: filesLimit,
-        probe: probeLevel,
-      }),
+    onWrite: metrics.onWrite,
     waitsForSpace: true,
-    logger,
   }).catch(explainListenFailure);
-  const replica = await unlessLostFirst(opening, lost).finally(() => slow.end());
-  hasListened = true;
-  defer(() => replica.close());
-  held.useSync(noteLogCreated);
-  defer(disk.waitForDescriptors(context));
+  const { replica, log, ended, admit } = await opening.finally(() => slow.end());
   defer(() => etcd.close());
-  defer(await followCluster(replica, membership, ports, known, context));
+  const updateBundle = bundle && followMembership(bundle, logger);
+  admit(({ list }) => {
+    const own = list.members.find(({ memberId }) => memberId === config.memberId);
+    if (own !== undefined) ports.setOwnAddress?.(own.address);
+    updateBundle?.(list);
+  });
+  // A copy's addresses differ until `up` has published them, and `keelson etcd` has only its first.
+  if ((redirects?.size ?? 0) === 0 && !isEtcdMember) {
+    log.checkAddresses(await replica.kv.membership.memberList());
+  }
   const scrape = metrics.attach({ replica, traffic, connections, memberId: config.memberId });
   const { onHealth } = metrics;
   const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember, onHealth };
@@ -235,7 +205,7 @@ async function assemble(
     addresses: [replica.address],
     ...(clientUrls && { clientUrls: clientUrls() }),
     ...(metricsAddress !== undefined && { metrics: metricsAddress }),
-    ended: Promise.race([replica.run(), lost]),
+    ended,
     renewCertificates: () => certificates.check(),
     reportBackups: backups.update,
   };
@@ -249,27 +219,6 @@ function proofsOf(options: StartReplicaOptions, { tls }: Membership): Partial<Re
     isSelfHealing: options.selfHeal === true,
     joinLogin: joinLoginOf(options.joinUser),
   };
-}
-
-async function followCluster(
-  replica: Replica,
-  { config, redirects, bundle }: Membership,
-  { setOwnAddress }: MemberNetwork,
-  known: KnownPeers,
-  { clock, logger }: ServiceContext,
-): Promise<Cancel> {
-  const log = new ClusterLog(logger, config.peers);
-  // A copy's addresses differ until `up` has published them, and `keelson etcd` has only its first.
-  const isConfigured = (redirects?.size ?? 0) === 0 && setOwnAddress === undefined;
-  if (isConfigured) log.checkAddresses(await replica.kv.membership.memberList());
-  const updateBundle = bundle && followMembership(bundle, logger);
-  return observeCluster(replica, clock, (view) => {
-    log.observe(view);
-    const own = view.list.members.find(({ memberId }) => memberId === config.memberId);
-    if (own !== undefined) setOwnAddress?.(own.address);
-    known.update(view.list.members);
-    updateBundle?.(view.list);
-  });
 }
 
 function openPorts(
@@ -296,15 +245,6 @@ function keptBy(options: DataOptions): Partial<ReplicaConfig> {
   };
 }
 
-/** A start cannot be interrupted, so a replica that opens after the loss is closed then. */
-function unlessLostFirst(opening: Promise<Replica>, lost: Promise<never>): Promise<Replica> {
-  return Promise.race([opening, lost]).catch((error: unknown) => {
-    // The caller reports the first error.
-    opening.then((replica) => replica.close()).catch(() => undefined);
-    throw error;
-  });
-}
-
 /** Throws the error, with a remedy if the member could not listen. */
 export function explainListenFailure(error: unknown): never {
   if (hasCode(error, 'NETWORK_ADDRESS_UNUSABLE')) {
@@ -314,23 +254,4 @@ export function explainListenFailure(error: unknown): never {
   throw new CommandError(
     `${error.message}. Peers expect this member at that address: stop the process that uses it.`,
   );
-}
-
-async function takeMemberDirectory(
-  disk: RealDisk,
-  directory: string,
-  clock: Clock,
-): Promise<DirectoryLock> {
-  const deadlineMs = clock.monotonicMs() + LOCK_WAIT_MS;
-  for (;;) {
-    const lock = await disk.lock('');
-    if ('release' in lock) return lock;
-    if (clock.monotonicMs() >= deadlineMs) {
-      throw new CommandError(
-        `Data directory ${directory} is locked by another replica ` +
-          `(${lock.heldBy ?? 'unknown process'}). Stop it first.`,
-      );
-    }
-    await delay(clock, LOCK_RETRY_MS);
-  }
 }

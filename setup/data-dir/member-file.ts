@@ -190,7 +190,8 @@ export function leftByFirstStart(directory: string): readonly string[] {
   return entries.every(isLeft) && !hasForeignLock(directory) ? entries : [];
 }
 
-function hasForeignLock(directory: string): boolean {
+/** Whether the file `lock` is a user's own, which a lock would overwrite. */
+export function hasForeignLock(directory: string): boolean {
   try {
     return !/^(process \d+, .*\n|\0*)$/.test(readFileSync(join(directory, 'lock'), 'utf8'));
   } catch (error) {

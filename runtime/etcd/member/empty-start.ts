@@ -2,28 +2,22 @@
 import { assert } from '../../../base/assert';
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
-import type { HeldDirectory } from '../../../base/node/disk/held-directory';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import { redialMsOf } from '../../../raft/service';
 import { tokenDigest, type FirstIdentity } from '../../../store/replica';
-import { ETCD_STEPS, hasHadLog } from '../../../setup/data-dir/lost-data';
-import {
-  readMemberFile,
-  writeMemberFile,
-  type MemberFile,
-} from '../../../setup/data-dir/member-file';
-import { startEmpty, type EmptyStartOptions } from '../../replica/start-empty';
-import type { EmptyStartPorts } from '../../replica/start-empty';
+import { ETCD_STEPS } from '../../../setup/data-dir/lost-data';
+import { readMemberFile, writeMemberFile, type MemberFile } from '../../../setup/data-dir/member-file';
+import type { FirstStart } from '../../member/start-store-member';
+import { CertificateReloader } from '../../../setup/pki/certificate-reloader';
 import { joinLoginOf } from '../../replica/join-login';
-import {
-  clusterIdOf,
-  DEFAULT_TOKEN,
-  type BootstrapFlags,
-  type EtcdIdentity,
-} from '../../../setup/data-dir/etcd/identity';
+import type { ReplicaPorts } from '../../replica/ports';
+import { SeparatePorts } from '../../replica/separate-ports';
+import { askAsServer, WAITING_WEB, type WaitingServer } from '../../replica/waiting-probes';
+import type { ServiceContext } from '../../service';
+import { clusterIdOf, DEFAULT_TOKEN, type BootstrapFlags, type EtcdIdentity } from '../../../setup/data-dir/etcd/identity';
 import { hasNotice } from '../../../setup/data-dir/etcd/retire-etcd';
 
-const REMEDIES: Omit<EmptyStartOptions['remedies'], 'replace'> = {
+const REMEDIES = {
   add: 'Run etcdctl member add first.',
   adopt:
     'That one has another --initial-cluster or --initial-cluster-token. To join it, set ' +
@@ -55,19 +49,44 @@ export function shownToken(flags: BootstrapFlags, stored: MemberFile): string | 
 }
 
 /** Founds the listed cluster or joins the running one, and writes `member.json`. */
-export async function identifyEmptyMember(
-  directory: HeldDirectory,
+export function firstStartOf(
   listed: EtcdIdentity,
   bootstrap: EmptyBootstrap,
-  ports: EmptyStartPorts,
-): Promise<MemberFile> {
-  const { selfHeal, isExisting, isForced, backupDir, raft = RAFT_DEFAULTS } = bootstrap;
-  const stored = directory.useSync(readMemberFile);
+  given: ReplicaPorts,
+  context: ServiceContext,
+): FirstStart {
+  const { selfHeal, isForced, backupDir, initialAdvertisePeerUrls: ownAddress } = bootstrap;
+  const store: WaitingServer['store'] = (identity, at) =>
+    writeMemberFile(at, { ...memberFileOf(listed, identity), isNew: true, wasForced: isForced });
+  return async (ask, held) => {
+    const options = emptyMemberOf(listed, bootstrap, held.useSync(readMemberFile));
+    // A founder may wait for a peer until one of them has a corrected certificate.
+    const certificates = new CertificateReloader(context);
+    try {
+      const parts = { ...context, certificates, ownAddress, web: WAITING_WEB };
+      const ports = new SeparatePorts(given, parts);
+      await askAsServer(ask, { ports, originOf: ports.originOf, backupDir, options, store }, context);
+    } catch (error) {
+      // Without self-healing, the exit code is that of wrong settings.
+      const isRejected = !selfHeal && hasCode(error, 'RAFT_DIRECTORY_UNUSABLE');
+      throw isRejected ? new CommandError(error.message) : error;
+    } finally {
+      certificates.close();
+    }
+  };
+}
+
+function emptyMemberOf(
+  listed: EtcdIdentity,
+  bootstrap: EmptyBootstrap,
+  stored: ReturnType<typeof readMemberFile>,
+): WaitingServer['options'] {
+  const { selfHeal, isExisting, raft = RAFT_DEFAULTS } = bootstrap;
   const isAdded = typeof stored === 'object' && stored.joins === true;
   // The notice is written after `member.json`, and lies outside the member's directory.
-  const hasRun = stored === 'missing' ? hasNotice(listed.dataDir) : directory.useSync(hasHadLog);
+  const hasRun = stored === 'missing' && hasNotice(listed.dataDir);
   const withoutHealing = isExisting ? 'adopt' : 'found';
-  const settings: EmptyStartOptions = {
+  return {
     intent: selfHeal ? 'heal' : withoutHealing,
     name: listed.name,
     members: listed.members.map((it) => ({ ...it, address: it.urls?.join() ?? it.address })),
@@ -76,23 +95,9 @@ export async function identifyEmptyMember(
     mayFound: !isExisting && !isAdded && !hasRun,
     listenMs: redialMsOf(raft),
     location: listed.dataDir,
-    recovery: ETCD_STEPS.recovery,
     remedies: { ...REMEDIES, replace: (memberId) => ETCD_STEPS.replace({ ...listed, memberId }) },
     joinLogin: joinLoginOf(selfHeal?.joinUser),
-    otherFiles: 'rejected',
-    backupDir,
   };
-  try {
-    return await startEmpty(directory, settings, ports, (identity, anchored) => {
-      const file = memberFileOf(listed, identity);
-      writeMemberFile(anchored, { ...file, isNew: true, wasForced: isForced });
-      return file;
-    });
-  } catch (error) {
-    // Without self-healing, the exit code is that of wrong settings.
-    const isRejected = !selfHeal && hasCode(error, 'RAFT_DIRECTORY_UNUSABLE');
-    throw isRejected ? new CommandError(error.message) : error;
-  }
 }
 
 /** For an added member, `listed` supplies only URLs: the cluster chose the IDs. */

@@ -2,9 +2,7 @@
 import { CommandError } from '../../../base/failure';
 import { ConnectionLimit } from '../../../base/node/network/connection-limit';
 import { HeldDirectory } from '../../../base/node/disk/held-directory';
-import type { Network } from '../../../base/ports/network';
 import { hasRun, withStoppedMember } from '../../../backup/offline/open-member';
-import { holdDirectory } from '../../../setup/data-dir/data-directory';
 import {
   describeCorruptFile,
   lacksData,
@@ -13,13 +11,13 @@ import {
   updateMemberFile,
   type MemberFile,
 } from '../../../setup/data-dir/member-file';
+import type { FirstStart } from '../../member/start-store-member';
 import { CertificateReloader } from '../../../setup/pki/certificate-reloader';
 import { tryMetricsPorts } from '../../replica/metrics-ports';
 import type { ReplicaPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
-import { WAITING_WEB, withMetricsPorts } from '../../replica/waiting-probes';
 import type { ServiceContext } from '../../service';
-import { identifyEmptyMember, type EmptyBootstrap } from './empty-start';
+import { firstStartOf, type EmptyBootstrap } from './empty-start';
 import { etcdIdentityOf, etcdPaths } from '../../../setup/data-dir/etcd/identity';
 import {
   adoptRestoredCluster,
@@ -42,51 +40,36 @@ export interface Bootstrap extends EmptyBootstrap {
   readonly walDir?: string | undefined;
 }
 
-/** A member that may start. */
-export interface IdentifiedMember {
-  /** The content of `member.json`. */
-  readonly identity: MemberFile;
-  /** The directory that it is from, and no other may be opened. The caller closes it. */
-  readonly directory: HeldDirectory;
+/** How the member gets its identity. */
+export interface IdentitySource {
+  /** The directory whose `member.json` has it. No other may be opened. The caller closes it. */
+  readonly held?: HeldDirectory;
+  /** Otherwise this writes that file. */
+  readonly firstStart?: FirstStart;
 }
 
-/** Reads `member.json`, or writes it at the first start. */
+/** Checks the data directory, and does what replaces the member's own, before that is locked. */
 export async function establishIdentity(
   bootstrap: Bootstrap,
   ports: ReplicaPorts,
   context: ServiceContext,
-): Promise<IdentifiedMember> {
+): Promise<IdentitySource> {
   const { directory } = etcdPaths(bootstrap);
   await finishReplacement(directory, context);
   await adoptRestoredCluster(bootstrap, context, () => tryListening(networkOf(ports, context)));
-  if (storedIdentity(bootstrap) !== undefined) return resume(bootstrap, ports, context);
-  // A founder may wait for a peer until one of them has a corrected certificate.
-  const certificates = new CertificateReloader(context);
-  try {
-    // First, so that a trial start beside a running etcd also checks the certificates.
-    const ownAddress = bootstrap.initialAdvertisePeerUrls;
-    const own = new SeparatePorts(ports, {
-      ...context,
-      certificates,
-      ownAddress,
-      web: WAITING_WEB,
-    });
-    return (
-      (await startWithoutData(bootstrap, own, context)) ?? (await resume(bootstrap, ports, context))
-    );
-  } finally {
-    certificates.close();
-  }
+  const firstStart =
+    storedIdentity(bootstrap) === undefined && (await planFirst(bootstrap, ports, context));
+  return firstStart ? { firstStart } : { held: await resume(bootstrap, ports, context) };
 }
 
 /** Undefined if the member turns out to have data. */
-async function startWithoutData(
+async function planFirst(
   bootstrap: Bootstrap,
-  ownPorts: SeparatePorts,
+  given: ReplicaPorts,
   context: ServiceContext,
-): Promise<IdentifiedMember | undefined> {
-  const { directory } = etcdPaths(bootstrap);
-  const { network, originOf } = ownPorts;
+): Promise<FirstStart | undefined> {
+  // First, so that a trial start beside a running etcd also checks the certificates.
+  const ports = networkOf(given, context);
   rejectOtherData(bootstrap, bootstrap.walDir);
   checkRelativeDirectory(bootstrap, context.logger);
   if (bootstrap.discovery.length > 0) {
@@ -96,22 +79,13 @@ async function startWithoutData(
   }
   const listed = etcdIdentityOf(bootstrap);
   // A start that cannot listen must leave no data, which would override corrected settings.
-  await tryListening({ network });
+  await tryListening(ports);
   const connections = new ConnectionLimit({ ...context, isOnlyMember: true });
-  const metrics = { plain: undefined, ports: ownPorts, connections };
-  await tryMetricsPorts(metrics);
+  await tryMetricsPorts({ plain: undefined, ports, connections });
   // A volume may have been mounted during that wait.
   if (storedIdentity(bootstrap) !== undefined) return undefined;
   rejectOtherData(bootstrap, bootstrap.walDir);
-  const held = holdDirectory(directory);
-  try {
-    const edges = { ...context, network, originOf };
-    const identify = (): Promise<MemberFile> => identifyEmptyMember(held, listed, bootstrap, edges);
-    return { identity: await withMetricsPorts(metrics, identify), directory: held };
-  } catch (error) {
-    held.close();
-    throw error;
-  }
+  return firstStartOf(listed, bootstrap, given, context);
 }
 
 /** Undefined if the member must find an identity. */
@@ -130,7 +104,7 @@ async function resume(
   bootstrap: Bootstrap,
   ports: ReplicaPorts,
   context: ServiceContext,
-): Promise<IdentifiedMember> {
+): Promise<HeldDirectory> {
   const { directory } = etcdPaths(bootstrap);
   const held = HeldDirectory.hold(directory);
   try {
@@ -141,13 +115,13 @@ async function resume(
     if (isSplit && !(await hasRun(directory))) throw restoredAlone(directory);
     context.logger.info('found data, so the initial-* settings are ignored', { directory });
     const isReplaced = await obeyForce(bootstrap, held, ports, context);
-    if (!isReplaced) return { identity: held.useSync(requireMemberFile), directory: held };
+    if (!isReplaced) return held;
   } catch (error) {
     held.close();
     throw error;
   }
   held.close();
-  return { identity: requireMemberFile(directory), directory: HeldDirectory.hold(directory) };
+  return HeldDirectory.hold(directory);
 }
 
 /**
@@ -193,7 +167,7 @@ async function obeyForce(
   return false;
 }
 
-async function tryListening({ network }: { readonly network: Network }): Promise<void> {
+async function tryListening({ network }: SeparatePorts): Promise<void> {
   await (await network.listen('', () => undefined)).close();
 }
 

@@ -6,15 +6,22 @@ import { markIn } from '../../../store/founding';
 import { planBackups, type BackupPlan } from '../../../backup/schedule/backup-plan';
 import type { BackupOptions } from '../../../setup/settings/backup-options';
 import type { RunningBackups } from '../../../backup/schedule/start-backups';
-import { readMemberFile, updateMemberFile } from '../../../setup/data-dir/member-file';
+import { ETCD_STEPS } from '../../../setup/data-dir/lost-data';
+import {
+  readMemberFile,
+  requireMemberFile,
+  updateMemberFile,
+  type MemberFile,
+} from '../../../setup/data-dir/member-file';
+import { atOwnPath } from '../../../setup/data-dir/own-directories';
 import type { DataOptions } from '../../../setup/settings/options';
 import type { ReplicaPorts } from '../../replica/ports';
-import { startReplica, type ReplicaTuning, type RunningReplica } from '../../replica/start-replica';
+import { startServer, type ReplicaTuning, type RunningReplica, type StartReplicaOptions } from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates, prepareCertificateUndo } from './certificates';
 import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
 import { shownToken } from './empty-start';
-import { establishIdentity, type Bootstrap, type IdentifiedMember } from './establish-identity';
+import { establishIdentity, type Bootstrap, type IdentitySource } from './establish-identity';
 import { DEFAULT_NAME, etcdPaths } from '../../../setup/data-dir/etcd/identity';
 import { writePeerAccess, type PeerAccess } from './peer-access';
 import { enterService } from '../../replica/promotion';
@@ -44,23 +51,34 @@ export async function startEtcdMember(
   requireSync();
   const backups = planBackups(etcdPaths(options.bootstrap).dataDir, options.backups ?? {});
   const given = { ...options, backups };
+  const { directory } = etcdPaths(given.bootstrap);
   const undo = prepareCertificateUndo(given.ports);
-  const member = await prepareMember(given, context).catch((error: unknown) => {
+  let service: RunningReplica;
+  try {
+    const { held, firstStart } = await prepareMember(given, context);
+    service = await startServer(
+      { directory, directoryId: held?.id, steps: ETCD_STEPS, firstStart },
+      (locked) => takeOver(locked.useSync(requireMemberFile), given, context),
+      context,
+    ).finally(() => held?.close());
+  } catch (error) {
     // Another process may have started in the directory, with these files.
-    if (readMemberFile(etcdPaths(given.bootstrap).directory) === 'missing') undo();
+    if (readMemberFile(directory) === 'missing') undo();
+    throw error;
+  }
+  return serve(service, given, context).catch(async (error: unknown) => {
+    await Promise.allSettled([service.close()]);
     throw error;
   });
-  return startIdentified(member, given, context).finally(() => member.directory.close());
 }
 
-async function startIdentified(
-  { identity, directory }: IdentifiedMember,
-  given: PlannedOptions,
+/** Keeps etcd out of the data directory, and returns the options of the stored identity. */
+function takeOver(
+  identity: MemberFile,
+  { bootstrap, rootPassword, ...options }: PlannedOptions,
   context: ServiceContext,
-): Promise<RunningService> {
-  const { bootstrap, rootPassword, ...options } = given;
+): StartReplicaOptions {
   const { dataDir, directory: memberDir } = etcdPaths(bootstrap);
-  directory.confirm();
   const { clusterId, name, members, joins: join = false } = identity;
   if (members === undefined) {
     throw new CommandError(`${memberDir} belongs to keelson replica or keelson envtest.`);
@@ -70,18 +88,26 @@ async function startIdentified(
   const formerClusters = formerClustersOf(memberDir, identity, context.logger);
   const token = shownToken(bootstrap, identity);
   const tuning = { ...options.tuning, formerClusters, token, announcedName: bootstrap.name };
-  const firstUrls = Object.fromEntries(
-    members.flatMap(({ address, urls }) => (urls ? [[address, urls]] : [])),
-  );
-  const peer = { ...options.ports.peer, firstUrls };
-  const settings = withRootPassword(
-    { ...options, ports: { ...options.ports, peer }, tuning, join, directoryId: directory.id },
-    rootPassword,
-  );
-  const { replica, ...service } = await startReplica(
-    { ...settings, clusterId, name, members, dataDir, memberDir, profile: 'default' },
-    context,
-  );
+  const ports = { ...options.ports, peer: peerPortsOf(options.ports, identity) };
+  const settings = withRootPassword({ ...options, ports, tuning, join }, rootPassword);
+  return { ...settings, clusterId, name, members, dataDir, memberDir, profile: 'default' };
+}
+
+function peerPortsOf({ peer }: ReplicaPorts, { members = [] }: MemberFile): ReplicaPorts['peer'] {
+  const urls = members.flatMap((it) => (it.urls ? [[it.address, it.urls] as const] : []));
+  return { ...peer, firstUrls: Object.fromEntries(urls) };
+}
+
+/** Records what later starts and commands need, and takes the member into service. */
+async function serve(
+  { replica, ...service }: RunningReplica,
+  given: PlannedOptions,
+  context: ServiceContext,
+): Promise<RunningService> {
+  const { ports, tuning, rootPassword } = given;
+  const { dataDir, directory: memberDir } = etcdPaths(given.bootstrap);
+  const identity = atOwnPath(memberDir, requireMemberFile);
+  const { clusterId, members = [] } = identity;
   if (identity.hasNotice !== true && hasNotice(dataDir)) {
     tryToRecord('the takeover of the data directory', context.logger, () =>
       updateMemberFile(memberDir, { hasNotice: true }),
@@ -91,7 +117,8 @@ async function startIdentified(
   context.logger.info(given.backups.summary);
   // This handler precedes the caller's, which ends the process.
   service.ended?.catch((error: unknown) => recordDismissal(memberDir, error, context.logger));
-  const client = { ...options.ports.client, advertiseUrls: service.clientUrls };
+  const peer = peerPortsOf(ports, identity);
+  const client = { ...ports.client, advertiseUrls: service.clientUrls };
   const recordAccess = (): Promise<void> =>
     recordPeerAccess(memberDir, replica, { peer, client, members }, context);
   await recordAccess();
@@ -121,11 +148,11 @@ async function startIdentified(
   };
 }
 
-/** Gives the member its certificates and its identity. */
+/** Gives the member its certificates, and finds out where its identity comes from. */
 async function prepareMember(
   { bootstrap, ports, joinUser = '', rootPassword, selfHeal, backups, tuning }: PlannedOptions,
   context: ServiceContext,
-): Promise<IdentifiedMember> {
+): Promise<IdentitySource> {
   await prepareCertificates(bootstrap, ports, context.clock.wallMs());
   rejectDismissed(etcdPaths(bootstrap).directory);
   const login = withRootPassword({ joinUser, join: true }, rootPassword);

@@ -1,16 +1,16 @@
 /** When peers stop a member (R66). `lost-directory.test.ts` has the cases on real sockets. */
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { delay } from '../../../base/ports/clock';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import { Simulator } from '../../../base/test-support/simulator';
 import { EmbeddedCluster } from '../../../raft/test-support/embedded-cluster';
 import { RAFT_PROFILES } from '../../../raft';
 import { CLOSE_CODES } from '../../../raft/transport/hello';
-import { checkWithPeers, requireNotRejected } from './peer-verdict';
+import { checkWithPeers } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 
 /** A member on simulated time, whose known peers answer at once. */
-function judged(t: Test, facts: { term: number; voters: number; hasData?: boolean }) {
+function judged(facts: { term: number; voters: number; hasData?: boolean }) {
   const simulator = new Simulator('verdict');
   const process = simulator.process('a');
   let dialled: LinkHandler | undefined;
@@ -21,9 +21,10 @@ function judged(t: Test, facts: { term: number; voters: number; hasData?: boolea
       return {} as Link;
     },
   });
-  const directory = t.testdir();
+  const files = new Map<string, string>();
   const { refused } = checkWithPeers({
-    directory: { path: directory, useSync: (work) => work(directory) },
+    directory: '/data',
+    writeFile: (name, text) => void files.set(name, text),
     network,
     clock: process.clock,
     settings: RAFT_PROFILES.default,
@@ -32,7 +33,7 @@ function judged(t: Test, facts: { term: number; voters: number; hasData?: boolea
     voterCount: () => facts.voters,
     isVoterAt: (address) => address !== 'learner',
     hasData: () => facts.hasData ?? false,
-    rejectedText: '',
+    rejectedText: () => '',
   });
   const pass = (ms: number) =>
     simulator.runUntilSettled(Promise.race([refused, delay(process.clock, ms)]));
@@ -42,7 +43,7 @@ function judged(t: Test, facts: { term: number; voters: number; hasData?: boolea
     dialled?.onClose({ code, message: 'log ID mismatch' });
   };
   return {
-    directory,
+    files,
     network,
     reject,
     stopsWithin: async (ms: number) => (await pass(ms)) instanceof Error,
@@ -51,25 +52,25 @@ function judged(t: Test, facts: { term: number; voters: number; hasData?: boolea
 
 t.test('new founders that have elected a leader still listen for a later member', async (t) => {
   const facts = { term: 0, voters: 2 };
-  const { directory, reject, stopsWithin } = judged(t, facts);
+  const { files, reject, stopsWithin } = judged(facts);
   facts.term = 1;
   t.notOk(await stopsWithin(500));
   reject('c');
   t.ok(await stopsWithin(1));
-  t.throws(() => requireNotRejected(directory), /delete .*rejected.*log ID mismatch/);
+  t.match(files.get('rejected'), /delete .*rejected.*log ID mismatch/);
 });
 
 t.test('a caller of another cluster stops an empty sole voter, for this start', async (t) => {
-  const { directory, network, stopsWithin } = judged(t, { term: 1, voters: 1 });
+  const { files, network, stopsWithin } = judged({ term: 1, voters: 1 });
   t.notOk(await stopsWithin(500));
   network.foreignCaller = 'b';
   t.ok(await stopsWithin(500));
-  t.doesNotThrow(() => requireNotRejected(directory));
+  t.notOk(files.has('rejected'));
 });
 
 t.test('a member with a log stops only if a majority rejects it', async (t) => {
   const facts = { term: 1, voters: 1, hasData: true };
-  const { reject, stopsWithin } = judged(t, facts);
+  const { reject, stopsWithin } = judged(facts);
   reject('b');
   // It has replayed its log.
   facts.voters = 3;
@@ -80,22 +81,22 @@ t.test('a member with a log stops only if a majority rejects it', async (t) => {
 
 t.test('founders without data listen at a later start too, and save nothing', async (t) => {
   const facts = { term: 1, voters: 3, hasData: false };
-  const { directory, reject, stopsWithin } = judged(t, facts);
+  const { files, reject, stopsWithin } = judged(facts);
   reject('c');
   t.notOk(await stopsWithin(500), 'its log may have data');
   t.ok(await stopsWithin(500));
-  t.doesNotThrow(() => requireNotRejected(directory));
+  t.notOk(files.has('rejected'));
 });
 
 t.test('one peer stops an old copy for good', async (t) => {
-  const { directory, reject, stopsWithin } = judged(t, { term: 1, voters: 3, hasData: true });
+  const { files, reject, stopsWithin } = judged({ term: 1, voters: 3, hasData: true });
   reject('b', CLOSE_CODES.oldIncarnation);
   t.ok(await stopsWithin(1));
-  t.throws(() => requireNotRejected(directory));
+  t.ok(files.has('rejected'));
 });
 
 t.test('only voters that still reject a member count against it', async (t) => {
-  const { reject, stopsWithin } = judged(t, { term: 1, voters: 3, hasData: true });
+  const { reject, stopsWithin } = judged({ term: 1, voters: 3, hasData: true });
   await stopsWithin(1);
   reject('b');
   reject('learner');
@@ -124,7 +125,7 @@ t.test('a request that waits for the peers can be aborted, or finish in stop', a
 
 t.test('a caller from another founding stops only a member without data (S69)', async (t) => {
   for (const hasData of [true, false]) {
-    const { network, stopsWithin } = judged(t, { term: 1, voters: 1, hasData });
+    const { network, stopsWithin } = judged({ term: 1, voters: 1, hasData });
     t.notOk(await stopsWithin(5_000));
     network.hasMetOtherFounding = true;
     network.onRejection();

@@ -6,23 +6,21 @@
  * may be the one with the wrong directory, so a single one stops only an empty member, a sole voter
  * or an old copy. The verdict is saved, because the peers may be down at the next start.
  */
-import { join } from 'node:path';
-import type { HeldDirectory } from '../../../base/node/disk/held-directory';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { describeThrown } from '../../../base/thrown';
 import { raftError, type RaftSettings } from '../../../raft';
 import { redialMsOf } from '../../../raft/service';
-import { readOptionalFile, writePrivateFile } from '../../../setup/data-dir/data-directory';
+import { REJECTED_FILE } from '../../../raft/service/rejected-file';
 import type { WatchedNetwork } from './watched-network';
 
-/** In the member's directory. It holds the message of the error. */
-const REJECTED_FILE = 'rejected';
 /** How long a start waits for a peer that neither answers nor refuses the connection. */
 const CONTACT_MS = 2_000;
 
 /** A member that has just started. */
 export interface JudgedMember {
-  readonly directory: Pick<HeldDirectory, 'path' | 'useSync'>;
+  readonly directory: string;
+  /** Replaces a file of the directory, durably. It is synchronous, so no vote slips in. */
+  readonly writeFile: (name: string, text: string) => void;
   readonly network: WatchedNetwork;
   readonly clock: Clock;
   readonly settings: RaftSettings;
@@ -37,7 +35,7 @@ export interface JudgedMember {
   /** Whether its first start has just waited for its peers to dial it. */
   readonly hasListened?: boolean | undefined;
   /** Says that the cluster rejects it, and how to replace it. */
-  readonly rejectedText: string;
+  readonly rejectedText: () => string;
 }
 
 /** The outcome of asking the peers, as two promises that never reject. */
@@ -46,12 +44,6 @@ export interface PeerVerdict {
   readonly checked: Promise<Error | undefined>;
   /** Resolves when the member must stop, which may be at any time. */
   readonly refused: Promise<Error>;
-}
-
-/** Throws if the peers have rejected the directory at an earlier start. */
-export function requireNotRejected(directory: string): void {
-  const saved = readOptionalFile(join(directory, REJECTED_FILE));
-  if (saved !== undefined) throw raftError('RAFT_DIRECTORY_UNUSABLE', saved.trim());
 }
 
 /** The error for a member whose peer has another cluster id. */
@@ -91,7 +83,7 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
     } else if (!isStarting && !hasData()) {
       // Emptied founders may have raised their term. Not saved: a healthy log may be unapplied.
       const hint = 'If the peer has the wrong directory, stop it and start this member again.';
-      error = raftError('RAFT_DIRECTORY_UNUSABLE', `${member.rejectedText} ${hint} ${rejection}`);
+      error = raftError('RAFT_DIRECTORY_UNUSABLE', `${member.rejectedText()} ${hint} ${rejection}`);
       refuse(error);
     }
   };
@@ -105,7 +97,7 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
     judge();
     // A member with data must still serve while a misconfigured process dials it.
     if (network.foreignCaller !== undefined && voterCount() === 1 && !hasData()) {
-      refuse((error ??= otherClusterError(directory.path, network.foreignCaller)));
+      refuse((error ??= otherClusterError(directory, network.foreignCaller)));
     }
     return error;
   });
@@ -126,14 +118,15 @@ async function waitForPeers(
   done.abort();
 }
 
-function saveRejection({ directory, network, rejectedText }: JudgedMember, reason: string): Error {
-  const path = join(directory.path, REJECTED_FILE);
+function saveRejection(member: JudgedMember, reason: string): Error {
+  const { directory, network, rejectedText } = member;
+  const path = `${directory}/${REJECTED_FILE}`;
   const doubt = network.isOldCopy
     ? ''
     : `If the peer has the wrong directory, stop it and delete ${path}. `;
-  let message = `${rejectedText} ${doubt}${reason}`;
+  let message = `${rejectedText()} ${doubt}${reason}`;
   try {
-    directory.useSync((at) => writePrivateFile(join(at, REJECTED_FILE), `${message}\n`));
+    member.writeFile(REJECTED_FILE, `${message}\n`);
   } catch (error) {
     message += `. ${path} could not be written: ${describeThrown(error)}`;
   }

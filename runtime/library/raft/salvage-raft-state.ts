@@ -1,15 +1,17 @@
 /** Reads the state of a stopped member of `startRaftNode` from the real disk. */
-import { resolve } from 'node:path';
 import { checkFields } from '../../../base/arguments/check-fields';
 import { RealClock, RealDisk } from '../../../base/node';
-import { throwExplained } from '../../../base/node/disk/denial';
+import { explainDenial } from '../../../base/node/disk/denial';
 import { libraryLogger } from '../../../base/node/log/library-logger';
 import { raftError, toMemberId } from '../../../raft';
 import { salvageState, type RaftStateMachine, type SalvagedState } from '../../../raft/embedded';
 import { memberIdOf } from '../../../setup/data-dir/data-directory';
+import { takeDirectory } from '../../member/take-directory';
+import { startService } from '../../service';
 import { adaptLogger } from './adapt-logger';
+import { withLibraryCode } from './directory-error';
 import { MEMBER_RULES, type RaftLogger } from './options';
-import { takeDirectory } from './take-directory';
+import { claimOf } from './raft-directory';
 
 export interface SalvageRaftStateOptions<Command = unknown, State = unknown> extends Pick<
   RaftStateMachine<Command, unknown, State>,
@@ -35,22 +37,26 @@ export async function salvageRaftState<Command, State>(
     restore: MEMBER_RULES.restore,
     logger: MEMBER_RULES.logger,
   });
-  const { apply, restore, logger = libraryLogger('keelson/raft', new RealClock()) } = options;
-  const directory = resolve(options.directory);
-  const disk = new RealDisk(directory);
-  // Taking it would create a misspelled directory.
-  if ((await disk.list('').catch(throwExplained)).length === 0) {
-    const message = `Cannot use the directory ${directory}: it is empty or does not exist`;
-    throw raftError('RAFT_DIRECTORY_UNUSABLE', message);
+  const clock = new RealClock();
+  const { apply, restore } = options;
+  const logger = adaptLogger(options.logger ?? libraryLogger('keelson/raft', clock), new Map(), {});
+  const claim = claimOf(options.directory);
+  const { directory } = claim;
+  try {
+    // Taking it would create a misspelled directory.
+    if ((await new RealDisk(directory).list('')).length === 0) {
+      const message = `Cannot use the directory ${directory}: it is empty or does not exist`;
+      throw raftError('RAFT_DIRECTORY_UNUSABLE', message);
+    }
+    const { disk, close } = await startService(logger, (defer) => takeDirectory(claim, clock, defer));
+    return await salvageState({
+      directory,
+      disk,
+      machine: { apply, restore },
+      idOf: (clusterId, name) => toMemberId(memberIdOf(clusterId, name)),
+      logger,
+    }).finally(close);
+  } catch (error) {
+    throw explainDenial(withLibraryCode(error));
   }
-  const release = await takeDirectory(disk, directory).catch(throwExplained);
-  return salvageState({
-    directory,
-    disk,
-    machine: { apply, restore },
-    idOf: (clusterId, name) => toMemberId(memberIdOf(clusterId, name)),
-    logger: adaptLogger(logger, new Map(), {}),
-  })
-    .catch(throwExplained)
-    .finally(release);
 }

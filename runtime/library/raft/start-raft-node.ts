@@ -1,5 +1,4 @@
 /** Runs a member of a program's own Raft cluster on the real clock, disk and network. */
-import { resolve } from 'node:path';
 import {
   BOOLEAN,
   checkArgument,
@@ -8,15 +7,10 @@ import {
   SIGNAL,
 } from '../../../base/arguments/check-fields';
 import { prepareRejections } from '../../../base/async/rejections';
-import {
-  ConnectionLimit,
-  RealClock,
-  RealDisk,
-  systemRandom,
-  type HeldDirectory,
-} from '../../../base/node';
-import { explainDenial, requireSync, throwExplained } from '../../../base/node/disk/denial';
+import { ConnectionLimit, RealClock, systemRandom } from '../../../base/node';
+import { explainDenial } from '../../../base/node/disk/denial';
 import { libraryLogger } from '../../../base/node/log/library-logger';
+import type { Network } from '../../../base/ports/network';
 import { RAFT_LIMITS, RAFT_PROFILES, toMemberId, type MemberId } from '../../../raft';
 import {
   EmbeddedMember,
@@ -26,14 +20,14 @@ import {
   type RaftMember,
 } from '../../../raft/embedded';
 import { memberIdOf } from '../../../setup/data-dir/data-directory';
-import { prepareUndo } from '../../../setup/data-dir/undo-first-start';
+import { startMember, type MemberSite } from '../../member/start-member';
 import { adaptLogger } from './adapt-logger';
 import { ADDRESS, checkPlaintext, DEFAULT_CLUSTER, NAME, openNetwork } from './create-network';
-import { withLibraryCode } from './directory-error';
+import { closeMember, withLibraryCode } from './directory-error';
 import { checkOptions, warnOfEmptyStart, type StartRaftNodeOptions } from './options';
-import { checkWithPeers, requireNotRejected } from './peer-verdict';
-import { takeDirectory } from './take-directory';
-import { WatchedNetwork } from './watched-network';
+import { claimOf } from './raft-directory';
+
+type Settings = Omit<EmbeddedOptions, 'directory' | 'disk' | 'network'>;
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const SNAPSHOT_EVERY_ENTRIES = 10_000;
@@ -55,67 +49,54 @@ export async function startRaftNode<Command, Result, State>(
 ): Promise<RaftMember<Command, Result>> {
   const options = given as StartRaftNodeOptions;
   checkOptions(options);
-  requireSync();
   const settings = settingsOf(options);
-  const parts = { connections: new ConnectionLimit(settings), logger: settings.logger };
-  const peers = openNetwork('startRaftNode', options, [options.id], parts);
-  const network = new WatchedNetwork(peers);
-  const directory = resolve(options.directory);
-  const disk = new RealDisk(directory);
-  const release = await takeDirectory(disk, directory).catch(throwExplained);
-  let undo: (() => void) | undefined;
-  try {
-    undo = prepareUndo(disk.directory, 'raft');
-    warnOfEmptyStart(options, settings.logger);
-    const member = await openMember(
-      { ...settings, directory, disk, network },
-      network,
-      disk.directory,
-    );
-    const stopWaiting = disk.waitForDescriptors(settings);
-    const checked = checkedMember(member, options, { release, stopWaiting });
-    prepareRejections(checked, REQUESTS, () => settings.clock);
-    return checked as RaftMember<Command, Result>;
-  } catch (error) {
-    try {
-      if (!network.mayHaveMetPeer) undo?.();
-    } finally {
-      await release();
-    }
-    throw explainDenial(withLibraryCode(error));
-  }
+  const { logger } = settings;
+  const parts = { connections: new ConnectionLimit(settings), logger };
+  const network = openNetwork('startRaftNode', options, [options.id], parts);
+  const form = { ...claimOf(options.directory), undoes: 'raft' } as const;
+  const started = await startMember(form, settings, async (site) => {
+    warnOfEmptyStart(options, logger);
+    return { member: await openMember(site, settings, network) };
+  }).catch(fail);
+  const close = (): Promise<void> => closeMember(started, logger, 'the member has stopped');
+  const checked = checkedMember(started.member, options, close);
+  prepareRejections(checked, REQUESTS, () => settings.clock);
+  return checked as RaftMember<Command, Result>;
+}
+
+function fail(error: unknown): never {
+  throw explainDenial(withLibraryCode(error));
 }
 
 /** Opens the member. Only requests wait for its peers: a program expects it before any event. */
 async function openMember(
-  options: EmbeddedOptions,
-  network: WatchedNetwork,
-  held: HeldDirectory,
+  { held, disk, lost, open }: MemberSite,
+  options: Settings,
+  given: Network,
 ): Promise<EmbeddedMember> {
-  const { directory, clock, settings } = options;
-  held.useSync(requireNotRejected);
-  const member = await EmbeddedMember.open(options);
+  const { settings } = options;
+  const { path: directory } = held;
+  const { member, checkWithPeers, admit } = await open(
+    given,
+    (network) => EmbeddedMember.open({ ...options, directory, disk, network }),
+    (opened) => opened.stop(),
+  );
+  admit();
   const voters = () => member.status().members.filter(({ role }) => role === 'voter');
   const { checked, refused } = checkWithPeers({
-    directory: held,
-    network,
-    clock,
     settings,
     ended: member.ended,
     term: () => member.status().term,
     voterCount: () => voters().length,
     isVoterAt: (address) => voters().some((voter) => voter.address === address),
     hasData: () => member.hasData(),
-    rejectedText: `The cluster rejects ${directory} as empty or an old copy. ${REMEDY}.`,
+    rejectedText: () => `The cluster rejects ${directory} as empty or an old copy. ${REMEDY}.`,
   });
-  const lost = new Promise<Error>((resolve) => held.watch(clock, resolve));
-  member.obeyPeers(checked, Promise.race([refused, lost]));
+  member.obeyPeers(checked, Promise.race([refused, lost.catch((loss: unknown) => loss as Error)]));
   return member;
 }
 
-function settingsOf(
-  options: StartRaftNodeOptions,
-): Omit<EmbeddedOptions, 'directory' | 'disk' | 'network'> {
+function settingsOf(options: StartRaftNodeOptions): Settings {
   const { id, apply, snapshot, restore, logger, cluster = DEFAULT_CLUSTER } = options;
   const clusterId = memberIdOf('cluster', cluster);
   const idOf = (name: string): MemberId => toMemberId(memberIdOf(clusterId, name));
@@ -147,16 +128,11 @@ function settingsOf(
 function checkedMember(
   member: EmbeddedMember,
   options: StartRaftNodeOptions,
-  { release, stopWaiting }: { release: () => Promise<void>; stopWaiting: () => void },
+  close: () => Promise<void>,
 ): RaftMember {
-  const released = member.ended
-    .catch((error: unknown) => {
-      throw explainDenial(withLibraryCode(error));
-    })
-    .finally(release);
+  const released = member.ended.finally(close).catch(fail);
   const stop = async (): Promise<void> => {
-    stopWaiting();
-    await Promise.allSettled([member.stop(), released]);
+    await Promise.allSettled([close(), released]);
   };
   return {
     propose: async (command, extra: ProposeOptions | number = {}) => {

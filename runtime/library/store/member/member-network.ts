@@ -15,21 +15,20 @@ import type {
 } from '../../../../base/ports/network';
 import { ANY_ORIGIN, BY_COMMON_NAME, sharedTlsOrigin, type OriginOf } from '../../../../store/wire';
 import type { ListenerParts } from '../../raft/create-network';
-import { WatchedNetwork } from '../../raft/watched-network';
 import { peerNetworkOf, type MemberPlan } from './plan';
 
 /** A network for one replica. */
 export class MemberNetwork implements Network {
-  readonly peers: WatchedNetwork;
   /** While set, other processes cannot connect as clients. */
   rejectsClients = false;
   /** With TLS, the name that only members' certificates have. */
   readonly #peerName: string | undefined;
+  readonly #peers: Network;
   readonly #ownLinks = new WeakSet<Link>();
   #accept: Acceptor | undefined;
 
   constructor({ network }: MemberPlan, parts: ListenerParts) {
-    this.peers = new WatchedNetwork(peerNetworkOf(network, parts));
+    this.#peers = peerNetworkOf(network, parts);
     this.#peerName = network?.tls && network.cluster;
   }
 
@@ -42,13 +41,13 @@ export class MemberNetwork implements Network {
 
   listen(address: string, accept: Acceptor): Promise<Listener> {
     this.#accept = accept;
-    return this.peers.listen(address, (link, protocol) =>
+    return this.#peers.listen(address, (link, protocol) =>
       protocol === 'kv' && this.rejectsClients ? undefined : accept(link, protocol),
     );
   }
 
   dial(address: string, protocol: Protocol, handler: LinkHandler): Link {
-    return this.peers.dial(address, protocol, handler);
+    return this.#peers.dial(address, protocol, handler);
   }
 
   /** Takes a link of the member's own program. */

@@ -6,39 +6,31 @@ import { keepOwner } from '../../../../base/node/disk/keep-owner';
 import { builtPath, requireNative } from '../../../../base/node/package-info';
 import { CallThread } from '../../../../base/node/thread/call-thread';
 import type { LogFields, Logger } from '../../../../base/ports/logger';
-import type { FirstStartWait } from '../../../../store/replica';
 import { replicaThreadLimits } from '../../../process-tuning';
 import type { RaftLogger } from '../../raft/options';
 import type { Failure } from './failure';
 import type { MemberHost } from './member-host';
 import type { MemberPlan } from './plan';
+import type { FirstStartWatch, MemberIdentity } from './start-embedded';
 
 /** A store without peers logs this as information, because a stall costs it no election. */
 const STALL_WARNING = 'the event loop was stalled';
 
 /** A member that listens. */
-export interface MemberThread {
+export interface MemberThread extends MemberIdentity {
   /** Resolves with the cause if the member stops by itself. */
   readonly failed: Promise<unknown>;
   /** Hands it one end of a link, for `dialPort`. */
   readonly connect: (port: MessagePort) => void;
-  /** The password with which other members accept the program's calls as this member's. */
-  readonly password: () => Promise<string>;
   /** Closes the member, unless it has failed, and ends the thread. */
   readonly stop: () => Promise<void>;
-}
-
-/** Follows the first start of a plan that `isFounding`. */
-export interface FoundingWatch {
-  readonly signal: AbortSignal;
-  readonly onWait: (wait: FirstStartWait) => void;
 }
 
 /** Starts the member. If that fails, its thread has ended. */
 export async function startMemberThread(
   plan: MemberPlan,
   logger: Logger,
-  watch?: FoundingWatch,
+  watch?: FirstStartWatch,
 ): Promise<MemberThread> {
   const thread = new CallThread<MemberHost>(
     builtPath('runtime/library/store/member/entry.ts'),
@@ -60,16 +52,18 @@ export async function startMemberThread(
   // The thread's own handler does not run when the program exits.
   const giveBack = keepOwner(plan.directory);
   const exit = (): Promise<void> => thread.exit().finally(giveBack);
-  const opening = errorOf(thread.call('open', plan));
-  if (watch !== undefined) void followFounding(thread, opening, watch);
-  const refusal = await opening;
-  if (refusal !== undefined) {
+  const opening = thread.call('open', plan).then((result) => {
+    if ('failure' in result) throw errorOf(result.failure);
+    return result;
+  });
+  if (watch && plan.first) void followFirstStart(thread, opening, watch);
+  const identity = await opening.catch(async (error: unknown) => {
     await exit();
-    throw refusal;
-  }
+    throw error;
+  });
   let hasEnded = false;
   const failed = new Promise((resolve) => {
-    void errorOf(thread.call('ended')).then((error) => {
+    void endOf(thread).then((error) => {
       hasEnded = true;
       if (error === undefined) return;
       logger.error('the store has stopped', { error: error.message });
@@ -77,38 +71,41 @@ export async function startMemberThread(
     });
   });
   return {
+    ...identity,
     failed,
     connect: (port) => void thread.call('connect', port).catch(() => port.close()),
-    password: () => thread.call('password'),
     stop: () => (hasEnded ? exit() : thread.call('close').finally(exit)),
   };
 }
 
-async function followFounding(
+async function followFirstStart(
   thread: CallThread<MemberHost>,
   opening: Promise<unknown>,
-  { signal, onWait }: FoundingWatch,
+  { signal, onWait }: FirstStartWatch,
 ): Promise<void> {
   // These calls fail only with the thread, which `opening` reports.
   const stopListening = onAbort(
     signal,
-    () => void thread.call('cancelFounding').catch(() => undefined),
+    () => void thread.call('cancelFirstStart').catch(() => undefined),
   );
-  const ended = new AbortController();
-  void opening.then(() => ended.abort());
-  try {
-    for (;;) onWait(await abortable(thread.call('nextWait'), ended.signal));
-  } catch {
-    stopListening();
+  const over = new AbortController();
+  void Promise.allSettled([opening]).then(() => over.abort());
+  for (;;) {
+    const wait = await abortable(thread.call('nextWait'), over.signal).catch(() => undefined);
+    onWait(wait);
+    if (wait === undefined) break;
   }
+  stopListening();
 }
 
-/** The failure that a call reports, or that of the thread itself. */
-async function errorOf(call: Promise<Failure | undefined>): Promise<Error | undefined> {
-  try {
-    const failure = await call;
-    return failure && new KeelsonError(failure.code, failure.message, failure);
-  } catch (error) {
-    return error as Error;
-  }
+/** The failure that has stopped the member, or that of the thread itself. */
+function endOf(thread: CallThread<MemberHost>): Promise<Error | undefined> {
+  return thread.call('ended').then(
+    (failure) => failure && errorOf(failure),
+    (error: unknown) => error as Error,
+  );
+}
+
+function errorOf(failure: Failure): Error {
+  return new KeelsonError(failure.code, failure.message, failure);
 }

@@ -2,47 +2,46 @@
  * The durable forms of `openStore`, on the program's side of the member's thread. The client stays
  * with its own member, over a message port. Only calls that need another member use the network.
  */
-import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { abortable } from '../../../../base/async/abortable';
 import { RealClock } from '../../../../base/node/real-clock';
 import { systemRandom } from '../../../../base/node/crypto/real-random';
-import type { HeldDirectory } from '../../../../base/node/disk/held-directory';
 import { libraryLogger } from '../../../../base/node/log/library-logger';
 import type { Logger } from '../../../../base/ports/logger';
 import { redialMsOf } from '../../../../raft/service';
 import { isMeantToVote } from '../../../../store/member-id';
-import type { FirstStartWait, ReplicaConfig } from '../../../../store/replica';
+import type { FirstStartWait } from '../../../../store/replica';
 import {
   FIRST_START_FILE,
   showsUnusedLog,
 } from '../../../../store/replica/first-start/first-start-files';
 import { createKvClient, withLogin, type KvClientOptions } from '../../../../store/wire';
 import { readOptionalFile } from '../../../../setup/data-dir/data-directory';
-import { hasHadLog } from '../../../../setup/data-dir/lost-data';
 import { lacksData } from '../../../../setup/data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { requireStartChoice, warnOfEmptyStart, type RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
-import type * as Identify from './identify-member';
 import { addMember, join } from './join';
 import { isGrowing, watchJoin } from './join-watch';
 import { startMemberThread } from './member-thread';
 import { OwnMember } from './own-member';
-import { checkOptions, peerNetworkOf, peerOptionsOf, planMember, rejectFile } from './plan';
+import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
 
 /** Ample for founders that all respond to agree, unless their options differ. */
 const AGREEMENT_MS = 2_000;
 
+type Event = PromiseWithResolvers<void>;
+
 /** What the program's side of a member uses. */
 interface Surroundings extends Omit<KvClientOptions, 'endpoints'> {
+  /** Unlike `network`, it has no login. */
+  readonly peers: KvClientOptions['network'];
   readonly sink: RaftLogger;
 }
 
 /** A member that runs, or waits for the other founders. */
 interface BegunMember {
-  readonly config: ReplicaConfig;
   readonly member: OwnMember;
   readonly logger: Logger;
 }
@@ -62,9 +61,8 @@ export async function openMember(given: DurableOptions): Promise<OpenedStore> {
   const sink = options.logger ?? libraryLogger('keelson/store', clock);
   const common = { clock, random: systemRandom().random, requestTimeoutMs };
   const joining = { ...common, network: withLogin(peers, { isMember: true }) };
-  const begin = isNewFounder(options) ? beginFounder : beginMember;
-  const { config, member, logger } = await begin(options, { ...common, network: peers, sink });
-  const { network } = member;
+  const { member, logger } = await beginMember(options, { ...joining, peers, sink });
+  const { network, config } = member;
   const endpoints = config.peers.map(({ address }) => address);
   const store = new OpenedStore({
     clock,
@@ -98,85 +96,50 @@ export async function openMember(given: DurableOptions): Promise<OpenedStore> {
   }
 }
 
-/** Whether it must agree with others on a founding. `selfHeal` finds that out by itself. */
-function isNewFounder({ directory, members = {}, ...options }: DurableOptions): boolean {
-  const mayFound = options.bootstrap === true && options.join !== true && options.selfHeal !== true;
-  if (!mayFound || Object.keys(members).length <= 1) return false;
-  rejectFile(directory);
-  return lacksData(directory) && !hasHadLog(directory);
-}
-
 function hasBegunFounding({ directory, bootstrap }: DurableOptions): boolean {
   if (bootstrap !== false || !lacksData(directory)) return false;
   return showsUnusedLog(readOptionalFile(resolve(directory, FIRST_START_FILE)));
 }
 
 /** Resolves once the member runs, or has turned out to wait for another founder. */
-async function beginFounder(options: DurableOptions, edges: Surroundings): Promise<BegunMember> {
-  const { clock, network, sink } = edges;
-  const plan = { ...planMember(options), isFounding: true };
-  const { config, directory } = plan;
-  const logger = loggerOf(config, sink);
+async function beginMember(options: DurableOptions, edges: Surroundings): Promise<BegunMember> {
+  const { clock, peers, sink } = edges;
+  const plan = planMember(options);
+  const { config, directory, first } = plan;
+  const names = new Map(config.peers.map((each) => [each.memberId, each.name]));
+  const logger = adaptLogger(sink, names, { member: config.name });
+  if (options.members !== undefined && options.selfHeal !== true) warnOfEmptyStart(options, logger);
+  const asked: Event = Promise.withResolvers();
+  const stalled: Event = Promise.withResolvers();
+  const identified: Event = Promise.withResolvers();
   // Founders that are opened together all run when their calls resolve.
   const patienceMs = redialMsOf(config.raft);
   let firstWaitMs: number | undefined;
-  const isStalled: PromiseWithResolvers<void> = Promise.withResolvers();
-  const onWait = ({ reason, lacksPeer }: FirstStartWait): void => {
-    member.obstacle = `${directory} waits to found the cluster: ${reason}`;
+  const onWait = (wait: FirstStartWait | undefined): void => {
+    asked.resolve();
+    if (wait === undefined) identified.resolve();
+    if (wait === undefined || first?.intent !== 'found') return;
+    member.obstacle = `${directory} waits to found the cluster: ${wait.reason}`;
     firstWaitMs ??= clock.monotonicMs();
     const waitedMs = clock.monotonicMs() - firstWaitMs;
-    if (waitedMs >= patienceMs + (lacksPeer ? 0 : AGREEMENT_MS)) isStalled.resolve();
+    if (waitedMs >= patienceMs + (wait.lacksPeer ? 0 : AGREEMENT_MS)) stalled.resolve();
   };
-  const member: OwnMember = new OwnMember(config, network, (signal) =>
+  const member: OwnMember = new OwnMember(config, peers, (signal) =>
     startMemberThread(plan, logger, { signal, onWait }),
   );
+  const until = (event: Event, signal = options.signal): Promise<unknown> =>
+    abortable(Promise.race([member.started, event.promise]), signal);
   try {
-    await abortable(Promise.race([member.started, isStalled.promise]), options.signal);
-    return { config, member, logger };
+    if (first?.intent === 'join') {
+      // The time that the thread takes to start is not the join's.
+      await until(asked);
+      await watchJoin(options, edges, sink, (signal) => until(identified, signal));
+    }
+    await until(stalled);
+    for (const { memberId, name } of member.config.peers) names.set(memberId, name);
+    return { member, logger };
   } catch (error) {
     await member.stop();
     throw error;
   }
-}
-
-async function beginMember(options: DurableOptions, edges: Surroundings): Promise<BegunMember> {
-  const first = await identifyIfEmpty(options, edges);
-  try {
-    const plan = { ...planMember(options), directoryId: first?.id };
-    const { config } = plan;
-    const logger = loggerOf(config, edges.sink);
-    if (options.members !== undefined && options.selfHeal !== true)
-      warnOfEmptyStart(options, logger);
-    const member = new OwnMember(config, edges.network, () => startMemberThread(plan, logger));
-    await member.started;
-    return { config, member, logger };
-  } finally {
-    first?.close();
-  }
-}
-
-/** Returns the directory for which it has found an identity. The caller closes it. */
-async function identifyIfEmpty(
-  options: DurableOptions,
-  { sink, ...edges }: Surroundings,
-): Promise<HeldDirectory | undefined> {
-  const { directory, selfHeal = false, join = false } = options;
-  if (!(selfHeal || join) || !lacksData(directory)) return undefined;
-  const { identifyMember } = require('./identify-member') as typeof Identify;
-  const ports = { ...edges, logger: adaptLogger(sink, new Map(), {}) };
-  const plan = planMember({ ...options, bootstrap: true, join: false });
-  const hasRun = plan.config.isJoining === true || hasHadLog(directory);
-  const mayFound = options.bootstrap !== false && !join && !hasRun;
-  const empty = { ...plan, mayFound, signal: options.signal };
-  if (selfHeal) return identifyMember({ ...empty, intent: 'heal' }, ports);
-  if (existsSync(`${directory}/member.json`)) return undefined;
-  const asMember = { ...edges, network: withLogin(edges.network, { isMember: true }) };
-  return watchJoin(options, asMember, sink, (signal) =>
-    identifyMember({ ...empty, intent: 'join', signal }, ports),
-  );
-}
-
-function loggerOf({ peers, name }: ReplicaConfig, sink: RaftLogger): Logger {
-  const names = new Map(peers.map((each) => [each.memberId, each.name]));
-  return adaptLogger(sink, names, { member: name });
 }

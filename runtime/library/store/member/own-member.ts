@@ -5,9 +5,9 @@
 import { dialPort } from '../../../../base/node/network/port-link';
 import { unusableLink } from '../../../../base/node/network/unusable-link';
 import type { Network } from '../../../../base/ports/network';
-import type { ReplicaConfig } from '../../../../store/replica';
 import { withLogin } from '../../../../store/wire';
 import type { MemberThread } from './member-thread';
+import type { MemberPlan } from './plan';
 
 /** A member from its first start on. */
 export class OwnMember {
@@ -19,18 +19,23 @@ export class OwnMember {
   readonly failed: Promise<unknown>;
   /** What the first start waits for. */
   obstacle = 'its member is starting';
+  /** As planned, until the member has started and knows its IDs. */
+  config: MemberPlan['config'];
   readonly #cancel = new AbortController();
   #running: { readonly thread: MemberThread; readonly signed: Network } | undefined;
 
   /** `start` may go on after its signal has aborted. */
   constructor(
-    { address: ownAddress, clusterId }: Pick<ReplicaConfig, 'address' | 'clusterId'>,
+    planned: MemberPlan['config'],
     peers: Network,
     start: (signal: AbortSignal) => Promise<MemberThread>,
   ) {
-    const starting = start(this.#cancel.signal).then(async (thread) => {
-      const login = { isMember: true, password: await thread.password() };
-      this.#running = { thread, signed: withLogin(peers, login, clusterId) };
+    this.config = planned;
+    const starting = start(this.#cancel.signal).then((thread) => {
+      const { config, password } = thread;
+      this.config = config;
+      const signed = withLogin(peers, { isMember: true, password }, config.clusterId);
+      this.#running = { thread, signed };
       return thread;
     });
     this.started = starting;
@@ -43,7 +48,7 @@ export class OwnMember {
       dial: (address, protocol, handler) => {
         if (this.#running === undefined) return unusableLink(address, handler, this.obstacle);
         const { thread, signed } = this.#running;
-        if (address === ownAddress) return dialPort(thread.connect, handler);
+        if (address === planned.address) return dialPort(thread.connect, handler);
         return signed.dial(address, protocol, handler);
       },
     };

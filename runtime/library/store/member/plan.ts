@@ -20,14 +20,12 @@ import {
   raftError,
   type RaftSettings,
 } from '../../../../raft';
-import type { ReplicaConfig } from '../../../../store/replica';
+import type { FirstStartOptions, ReplicaConfig } from '../../../../store/replica';
 import { tokenDigest } from '../../../../store/replica/membership/log-mark';
 import { memberIdOf } from '../../../../setup/data-dir/data-directory';
-import { readMemberFile } from '../../../../setup/data-dir/member-file';
-import {
-  findUnfinishedRestore,
-  unfinishedRestoreText,
-} from '../../../../setup/data-dir/unfinished-build';
+import { hasHadLog } from '../../../../setup/data-dir/lost-data';
+import { lacksData, readMemberFile } from '../../../../setup/data-dir/member-file';
+import { findUnfinishedRestore, unfinishedRestoreText } from '../../../../setup/data-dir/unfinished-build';
 import { readKnownPeers } from '../../../replica/known-peers';
 import {
   NAME,
@@ -47,8 +45,8 @@ export interface MemberPlan {
   readonly network: PeerOptions | undefined;
   /** The `id` of the directory, if the program has looked at it and still holds it. */
   readonly directoryId?: string | undefined;
-  /** The member has no data, and must first agree with the other founders (S68). */
-  readonly isFounding?: boolean;
+  /** Set if the member has no data, and must first ask its peers (S68). */
+  readonly first?: Pick<FirstStartOptions, 'intent' | 'mayFound'>;
   /** The program then holds the directory's lock. */
   readonly isShared?: boolean;
   /** The program has created the directory, but its thread may not sync. */
@@ -68,6 +66,8 @@ export const SOLE_ADDRESS = 'localhost:0';
 const SOLE_CONFIG = {
   // On a full disk, the spare segment must free more than the floor of `space/headroom.ts`.
   smallWal: { firstSegmentBytes: 384 * 1024, catchUpBytes: 64 * 1024 },
+  // It cannot dial the peers that it once had.
+  rememberedPeers: [],
 };
 
 /** What leaving out an option selects. An explicit undefined, as from an unset variable, throws. */
@@ -101,10 +101,7 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
   logger: MEMBER_RULES.logger,
 };
 
-/**
- * The cluster's id is in the directory, where a joining member has put it by now. A new cluster
- * derives it from its founders, so that members with different first lists never mix their logs.
- */
+/** A new cluster derives its id from its founders, so that different lists never mix their logs. */
 export function planMember(options: DurableOptions): MemberPlan {
   const { cluster = DEFAULT_CLUSTER, members, quotaBytes, join = false } = options;
   const { joinUser: user, joinPassword: password = '' } = options;
@@ -113,7 +110,8 @@ export function planMember(options: DurableOptions): MemberPlan {
   const found = readMemberFile(directory);
   if (found === 'missing') requireNoRestore(directory);
   const mustExist = options.bootstrap === false && !join;
-  if (mustExist && found === 'missing') {
+  const isHealing = options.selfHeal === true && lacksData(directory);
+  if (mustExist && found === 'missing' && !isHealing) {
     throw raftError(
       'RAFT_DIRECTORY_UNUSABLE',
       `${directory} holds no store, and "bootstrap" is false. Pass true to found a new store. ` +
@@ -133,24 +131,19 @@ export function planMember(options: DurableOptions): MemberPlan {
   }
   // Founders need the same order everywhere.
   const names = members === undefined ? [id] : Object.keys(members).sort();
-  const clusterId = stored?.clusterId ?? memberIdOf(cluster, names.join());
-  // The IDs of members that have healed do not follow from their names.
-  const isHealed = stored?.name === id && stored.memberId !== memberIdOf(clusterId, id);
-  const known = isHealed ? [stored, ...readKnownPeers(directory)] : [];
+  const clusterId = memberIdOf(cluster, names.join());
   const peerOf = (name: string): ReplicaConfig['peers'][number] => ({
-    memberId: known.find((each) => each.name === name)?.memberId ?? memberIdOf(clusterId, name),
+    memberId: memberIdOf(clusterId, name),
     name,
     address: members?.[name] ?? SOLE_ADDRESS,
   });
   const retainedBytes = options.retainedLogBytes ?? (members === undefined ? 0 : 'auto');
-  return {
-    directory,
-    config: {
+  const config = withStoredIdentity({
       clusterId,
       ...peerOf(id),
       peers: names.map(peerOf),
       token: cluster === DEFAULT_CLUSTER ? undefined : tokenDigest(cluster),
-      isJoining: join || isHealed,
+      isJoining: join,
       isLogCreationAllowed: !mustExist,
       isMutuallyAuthenticated: options.tls !== undefined,
       isSelfHealing: options.selfHeal === true,
@@ -164,9 +157,46 @@ export function planMember(options: DurableOptions): MemberPlan {
       retention: { ...DEFAULT_LOG_RETENTION, retainedBytes },
       ...(members === undefined && SOLE_CONFIG),
       ...(quotaBytes !== undefined && { quotaBytes }),
-    },
-    network: peerOptionsOf(options),
+    }, directory);
+  const intent = intentOf(options, directory);
+  const mayFound = options.bootstrap !== false && config.isJoining !== true;
+  const first = intent && { first: { intent, mayFound } };
+  return { directory, config, network: peerOptionsOf(options), ...first };
+}
+
+/** Takes the IDs from the directory, where the first start of a member that joins has put them. */
+export function withStoredIdentity(
+  config: MemberPlan['config'],
+  directory: string,
+): MemberPlan['config'] {
+  const stored = readMemberFile(directory);
+  if (typeof stored !== 'object') return config;
+  const { clusterId } = stored;
+  // The IDs of members that have healed do not follow from their names.
+  const isHealed =
+    stored.name === config.name && stored.memberId !== memberIdOf(clusterId, config.name);
+  const known = isHealed ? [stored, ...readKnownPeers(directory)] : [];
+  const idOf = (name: string): string =>
+    known.find((each) => each.name === name)?.memberId ?? memberIdOf(clusterId, name);
+  return {
+    ...config,
+    clusterId,
+    memberId: idOf(config.name),
+    peers: config.peers.map((peer) => ({ ...peer, memberId: idOf(peer.name) })),
+    isJoining: config.isJoining === true || isHealed,
   };
+}
+
+/** Undefined if the member has nothing to ask its peers. */
+function intentOf(
+  { members = {}, selfHeal, join, bootstrap }: DurableOptions,
+  directory: string,
+): FirstStartOptions['intent'] | undefined {
+  if (!lacksData(directory)) return undefined;
+  if (selfHeal === true) return 'heal';
+  if (join === true) return readMemberFile(directory) === 'missing' ? 'join' : undefined;
+  const hasCofounders = bootstrap === true && Object.keys(members).length > 1;
+  return hasCofounders && !hasHadLog(directory) ? 'found' : undefined;
 }
 
 /** An empty store would take the place of the restored one. */
