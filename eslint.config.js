@@ -184,9 +184,9 @@ module.exports = tseslint.config(
       // Steps that end before the process serves.
       'runtime/apiserver/{check-options,front-proxy,last-version,oidc-flags}.ts',
       '{supervisor/{replica-ports,separate-copy},setup/machines/check-bundle}.ts',
-      'runtime/etcd/member/{certificates,dismissal,new-cluster,peer-access}.ts',
-      'runtime/library/{raft/options,store/member/{open-member,plan}}.ts',
-      'runtime/{malloc-tuning,replica/{known-peers,reused-bundle}}.ts',
+      'runtime/etcd/member/{certificates,new-cluster,peer-access}.ts',
+      'runtime/library/{raft/{options,raft-directory},store/member/{open-member,plan}}.ts',
+      'runtime/{malloc-tuning,replica/reused-bundle}.ts',
       // Commands, whose process has no member. An embedded member saves its own snapshots.
       'backup/{offline,restore}/**',
       'backup/read/{backup-{identity,kind,versions},gzipped-backup,indexed-backup}.ts',

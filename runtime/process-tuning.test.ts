@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { totalmem } from 'node:os';
 import t from 'tap';
 import { replicaFlags } from './process-tuning';
-import { bufferSizes } from './replica/buffer-sizes';
+import { bufferSizes } from './member/buffer-sizes';
 
 const MIB = 1024 * 1024;
 const MODULE = `require(${JSON.stringify(join(__dirname, 'process-tuning.js'))})`;

@@ -35,7 +35,7 @@ import { FEATURE_SETTINGS, WORKLOAD_SETTINGS } from '../setup/settings/settings'
 import { rejectLostMajority, rejectOrphanedReplicas } from './lost-replicas';
 import { rejectOldMajority } from './old-replicas';
 import { readUpFile } from '../setup/connect/up-file';
-import { historyOf } from '../runtime/replica/history';
+import { historyOf } from '../setup/settings/history';
 import { etcdOf, LOOPBACK, type ClusterOptions } from '../setup/settings/cluster-options';
 
 /** Longer than a process gives itself to stop. */

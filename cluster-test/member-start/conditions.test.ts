@@ -55,7 +55,10 @@ class Scene {
 
   /** Founds the cluster of both. Resolves with `a` and `b`, at the count 1. */
   async found(): Promise<readonly [Member, Member]> {
-    const members = await Promise.all([this.start(this.both), this.start({ ...this.both, name: 'b' })]);
+    const members = await Promise.all([
+      this.start(this.both),
+      this.start({ ...this.both, name: 'b' }),
+    ]);
     await members[0].increment();
     return members;
   }
@@ -208,7 +211,10 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
     t.equal(await scene.run({ hasRun: true }), 2);
   },
 
-  'a first start ends with its directory, and goes on from what a kill leaves': async (t, scene) => {
+  'a first start ends with its directory, and goes on from what a kill leaves': async (
+    t,
+    scene,
+  ) => {
     const waiting = t.rejects(scene.outcome(scene.both), unusable(scene, LOST));
     const last = scene.name === 'startRaftNode' ? 'snapshot' : 'lock';
     await pollUntil(() => scene.entries().includes(last));

@@ -17,8 +17,12 @@ import type { Network } from '../../base/ports/network';
 import { requireNotRejected } from '../../raft/service/rejected-file';
 import { writePrivateFile } from '../../setup/data-dir/data-directory';
 import { prepareUndo } from '../../setup/data-dir/undo-first-start';
-import { checkWithPeers, type JudgedMember, type PeerVerdict } from '../library/raft/peer-verdict';
-import { WatchedNetwork } from '../library/raft/watched-network';
+import {
+  checkWithPeers,
+  type JudgedMember,
+  type PeerVerdict,
+} from '../../raft/service/peer-verdict';
+import { WatchedNetwork } from '../../raft/service/watched-network';
 import { startService, type Defer, type ServiceContext } from '../service';
 import { takeDirectory, type DirectoryClaim, type TakenDirectory } from './take-directory';
 

@@ -14,18 +14,23 @@ import {
   type ReplicaConfig,
 } from '../../store/replica';
 import { tuningWith } from '../../store/tuning';
-import { hasHadLog, noteLogCreated, rejectLostData, type LossSteps } from '../../setup/data-dir/lost-data';
+import {
+  hasHadLog,
+  noteLogCreated,
+  rejectLostData,
+  type LossSteps,
+} from '../../setup/data-dir/lost-data';
 import {
   checkMemberDirectory,
   checkMemberFile,
   lacksData,
   readMemberFile,
 } from '../../setup/data-dir/member-file';
-import { ClusterLog, type ClusterView } from '../replica/cluster-log';
-import { KnownPeers } from '../replica/known-peers';
-import { observeCluster } from '../replica/observe-cluster';
-import { openOnFullDisk } from '../replica/open-on-full-disk';
-import { probeLevel } from '../replica/probe-level';
+import { ClusterLog, type ClusterView } from '../../store/replica/membership/cluster-log';
+import { KnownPeers } from '../../setup/data-dir/known-peers';
+import { observeCluster } from '../../store/replica/membership/observe-cluster';
+import { openOnFullDisk } from '../../store/replica/recovery/open-on-full-disk';
+import { probeLevel } from './probe-level';
 import type { ServiceContext } from '../service';
 import {
   startMember,
@@ -79,7 +84,10 @@ export interface OpenedReplica extends Pick<OpenedMember<Replica>, 'peers' | 'ch
 }
 
 /** Runs the sequence for a replica. `assemble` gets a directory that is this member's own. */
-export function startStoreMember<Identity extends { config: ReplicaConfig }, Service extends object>(
+export function startStoreMember<
+  Identity extends { config: ReplicaConfig },
+  Service extends object,
+>(
   form: StoreForm<Identity>,
   context: ServiceContext,
   assemble: (site: StoreSite, identity: Identity) => Promise<Service>,
@@ -150,7 +158,7 @@ async function openReplica(
   const { quotaBytes } = config;
   const tuning = tuningWith(config.tuning);
   const common = { disk, clock, logger };
-  const engines = { ...common, root: directory, quotaBytes, tuning, onWrite, probe: probeLevel };
+  const engines = { root: directory, quotaBytes, tuning, ...(onWrite && { onWrite }) };
   const options = {
     ...parts,
     ...common,
@@ -159,7 +167,13 @@ async function openReplica(
     random,
     logRandom: systemRandom().random,
     credentials: realCredentials(),
-    createEngines: () => new LevelEngineSet({ ...engines, openFilesLimit: openFilesLimit() }),
+    createEngines: () =>
+      new LevelEngineSet({
+        ...common,
+        ...engines,
+        probe: probeLevel,
+        openFilesLimit: openFilesLimit(),
+      }),
   };
   const { member: replica, ...opened } = await open(
     parts.network,

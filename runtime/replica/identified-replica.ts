@@ -14,7 +14,7 @@ import {
 } from '../../setup/data-dir/data-directory';
 import { hasHadLog, REPLICA_STEPS } from '../../setup/data-dir/lost-data';
 import { lacksData, writeMemberFile } from '../../setup/data-dir/member-file';
-import { enterService } from './promotion';
+import { enterService } from '../../store/replica/membership/promotion';
 import type { FirstStart } from '../member/start-store-member';
 import { loadOnce } from '../../setup/pki/certificate-reloader';
 import type { ServiceContext } from '../service';

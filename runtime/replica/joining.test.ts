@@ -15,7 +15,7 @@ import { encodeHello, type Hello } from '../../raft/transport/codec';
 import { CLOSE_CODES } from '../../raft/transport/hello';
 import { HELLO_SCHEMA } from '../../store/replica';
 import { Auth, KV } from '../../store/etcd/proto';
-import { enterService } from './promotion';
+import { enterService } from '../../store/replica/membership/promotion';
 import { memberOptions } from '../library/store/test-support';
 import type { NamedMember } from '../../setup/settings/options';
 import { connectStore, openStore } from '../store-entry';

@@ -158,7 +158,7 @@ type OtherFiles = 'allowed' | 'rejected';
 export function checkMemberDirectory(directory: string, otherFiles: OtherFiles): void {
   const entries = readdirSync(directory).filter((entry) => !IN_EMPTY_DIRECTORY.test(entry));
   // After the listing, because another process may be creating the member.
-  if (entries.length === 0 || existsSync(join(directory, 'member.json'))) return;
+  if (existsSync(join(directory, 'member.json'))) return;
   const isInTheWay = (entry: string): boolean =>
     otherFiles === 'rejected' || blocksNewMember(directory, entry);
   const name = hasForeignLock(directory) ? 'lock' : entries.find(isInTheWay);

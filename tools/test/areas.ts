@@ -65,6 +65,8 @@ export const ROWS: readonly Row[] = [
   ['store/state/', 'store', 'etcd', 'commands'],
   ['store/replica/', 'store', 'etcd', 'library', 'apiserver', 'testing', 'commands'],
   ['store/', 'store', 'etcd', 'library', 'apiserver', 'testing', 'commands'],
+  ['runtime/member/', 'store', 'etcd', 'library', 'raft', 'testing', 'commands'],
+  ['cluster-test/member-start/', 'store', 'etcd', 'library', 'raft'],
   ['runtime/replica/', 'store', 'etcd', 'library', 'testing', 'commands'],
   ['cluster-test/fault-injection/', 'store', 'raft', 'library', 'commands'],
   ['cluster-test/storage/', 'store'],

@@ -187,10 +187,12 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/transport/codec.ts',
   'raft/transport/peer-runs.ts',
   'raft/wal/assess.ts',
+  'raft/wal/cut-tail.ts',
   'raft/wal/heal.ts',
   'raft/wal/lineage-file.ts',
   'raft/wal/recover.ts',
   'raft/wal/remedy.ts',
+  'raft/wal/retained-log.ts',
   'store/wire/server/member-turns.ts',
 ];
 

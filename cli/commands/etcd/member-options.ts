@@ -5,7 +5,7 @@ import { heldFormatRefusal } from '../../../base/releases';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import type { EtcdMemberOptions } from '../../../runtime/etcd/member/start-member';
 import type { LogOptions, DataOptions } from '../../../setup/settings/options';
-import { historyOf } from '../../../runtime/replica/history';
+import { historyOf } from '../../../setup/settings/history';
 import type { RequestLimits } from '../../../store/limits';
 import { requestLimitsOf } from '../../../store/replica';
 import type { GoFlags } from '../../flags/go/go-flags';

@@ -11,7 +11,7 @@ import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { SimProcess } from '../../../base/test-support/simulator';
 import { RAFT_DEFAULTS } from '../../../raft';
 import { redialMsOf } from '../../../raft/service';
-import { enterService } from '../../../runtime/replica/promotion';
+import { enterService } from '../../../store/replica/membership/promotion';
 import { firstStart, Replica } from '../../../store/replica';
 import type { ReplicaOptions } from '../../../store/replica/replica-options';
 import { checkChange, checkFounder } from './checks';

@@ -10,7 +10,7 @@ import type { Network } from '../../../base/ports/network';
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import { FaultyProcess } from '../../../base/test-support/simulator/faulty-process';
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
-import { enterService } from '../../../runtime/replica/promotion';
+import { enterService } from '../../../store/replica/membership/promotion';
 import type { MemberAddress } from '../../../store/membership';
 import { firstStart, type FirstIdentity, type FirstStartPorts } from '../../../store/replica';
 import type { ReplicaConfig } from '../../../store/replica';

@@ -6,15 +6,24 @@ import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import { redialMsOf } from '../../../raft/service';
 import { tokenDigest, type FirstIdentity } from '../../../store/replica';
 import { ETCD_STEPS } from '../../../setup/data-dir/lost-data';
-import { readMemberFile, writeMemberFile, type MemberFile } from '../../../setup/data-dir/member-file';
+import {
+  readMemberFile,
+  writeMemberFile,
+  type MemberFile,
+} from '../../../setup/data-dir/member-file';
 import type { FirstStart } from '../../member/start-store-member';
 import { CertificateReloader } from '../../../setup/pki/certificate-reloader';
-import { joinLoginOf } from '../../replica/join-login';
+import { joinLoginOf } from '../../../setup/settings/join-login';
 import type { ReplicaPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
 import { askAsServer, WAITING_WEB, type WaitingServer } from '../../replica/waiting-probes';
 import type { ServiceContext } from '../../service';
-import { clusterIdOf, DEFAULT_TOKEN, type BootstrapFlags, type EtcdIdentity } from '../../../setup/data-dir/etcd/identity';
+import {
+  clusterIdOf,
+  DEFAULT_TOKEN,
+  type BootstrapFlags,
+  type EtcdIdentity,
+} from '../../../setup/data-dir/etcd/identity';
 import { hasNotice } from '../../../setup/data-dir/etcd/retire-etcd';
 
 const REMEDIES = {
@@ -65,7 +74,11 @@ export function firstStartOf(
     try {
       const parts = { ...context, certificates, ownAddress, web: WAITING_WEB };
       const ports = new SeparatePorts(given, parts);
-      await askAsServer(ask, { ports, originOf: ports.originOf, backupDir, options, store }, context);
+      await askAsServer(
+        ask,
+        { ports, originOf: ports.originOf, backupDir, options, store },
+        context,
+      );
     } catch (error) {
       // Without self-healing, the exit code is that of wrong settings.
       const isRejected = !selfHeal && hasCode(error, 'RAFT_DIRECTORY_UNUSABLE');

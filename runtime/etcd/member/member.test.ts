@@ -4,8 +4,8 @@ import t from 'tap';
 import { nullLogger } from '../../../base/ports/logger';
 import { storeError } from '../../../store';
 import { readMemberFile } from '../../../setup/data-dir/member-file';
-import { historyOf } from '../../replica/history';
-import { formerClustersOf, recordDismissal } from './dismissal';
+import { historyOf } from '../../../setup/settings/history';
+import { formerClustersOf, recordDismissal } from '../../../setup/data-dir/etcd/dismissal';
 import { etcdIdentityOf, type BootstrapFlags } from '../../../setup/data-dir/etcd/identity';
 
 const A = 'https://10.0.0.1:2380';

@@ -16,15 +16,25 @@ import {
 import { atOwnPath } from '../../../setup/data-dir/own-directories';
 import type { DataOptions } from '../../../setup/settings/options';
 import type { ReplicaPorts } from '../../replica/ports';
-import { startServer, type ReplicaTuning, type RunningReplica, type StartReplicaOptions } from '../../replica/start-replica';
+import {
+  startServer,
+  type ReplicaTuning,
+  type RunningReplica,
+  type StartReplicaOptions,
+} from '../../replica/start-replica';
 import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates, prepareCertificateUndo } from './certificates';
-import { formerClustersOf, recordDismissal, rejectDismissed, tryToRecord } from './dismissal';
+import {
+  formerClustersOf,
+  recordDismissal,
+  rejectDismissed,
+  tryToRecord,
+} from '../../../setup/data-dir/etcd/dismissal';
 import { shownToken } from './empty-start';
 import { establishIdentity, type Bootstrap, type IdentitySource } from './establish-identity';
 import { DEFAULT_NAME, etcdPaths } from '../../../setup/data-dir/etcd/identity';
 import { writePeerAccess, type PeerAccess } from './peer-access';
-import { enterService } from '../../replica/promotion';
+import { enterService } from '../../../store/replica/membership/promotion';
 import { hasNotice, retireEtcd, warnIfWiped } from '../../../setup/data-dir/etcd/retire-etcd';
 import { enableAuthentication, withRootPassword } from './root-password';
 import { notifySystemd } from './systemd';

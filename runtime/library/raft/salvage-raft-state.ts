@@ -48,7 +48,9 @@ export async function salvageRaftState<Command, State>(
       const message = `Cannot use the directory ${directory}: it is empty or does not exist`;
       throw raftError('RAFT_DIRECTORY_UNUSABLE', message);
     }
-    const { disk, close } = await startService(logger, (defer) => takeDirectory(claim, clock, defer));
+    const { disk, close } = await startService(logger, (defer) =>
+      takeDirectory(claim, clock, defer),
+    );
     return await salvageState({
       directory,
       disk,

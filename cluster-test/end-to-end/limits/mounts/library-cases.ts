@@ -11,7 +11,7 @@ import { repairMemberWal } from '../../../../admin/repair-wal';
 import { restoreCluster, restoreMember } from '../../../../backup/restore/restore';
 import { forceNewCluster } from '../../../../runtime/etcd/member/new-cluster';
 import { startRaftNode } from '../../../../runtime/raft-entry';
-import { probeLevel } from '../../../../runtime/replica/probe-level';
+import { probeLevel } from '../../../../runtime/member/probe-level';
 import { openStore } from '../../../../runtime/store-entry';
 import { LevelEngineSet } from '../../../../store/engine/level/level-engine-set';
 import { newDirectory, Volume } from './volumes';

@@ -4,7 +4,7 @@ import type { Logger } from '../../../../base/ports/logger';
 import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
 import type { Replica } from '../../../../store/replica';
 import type { OpenedReplica } from '../../../member/start-store-member';
-import { otherClusterError, type PeerVerdict } from '../../raft/peer-verdict';
+import { otherClusterError, type PeerVerdict } from '../../../../raft/service/peer-verdict';
 import type { MemberPlan } from './plan';
 
 /** Starts watching for peers that reject the member, or belong to another cluster. */
@@ -12,58 +12,59 @@ export function hearPeers(
   plan: MemberPlan,
   { replica, peers, ended, checkWithPeers }: OpenedReplica,
 ): PeerVerdict {
-    const { directory, config } = plan;
-    const hasData = (): boolean => replica.kv.localRevision() > 1;
-    const wasEmpty = replica.term === 0;
-    const { checked, refused } = checkWithPeers({
-      settings: config.raft,
-      ended,
-      term: () => replica.term,
-      voterCount: () => replica.voters.length,
-      isVoterAt: (address) =>
-        replica
-          .peers()
-          .some((peer) => peer.address === address && replica.voters.includes(peer.id)),
-      hasData,
-      hasListened: plan.first?.intent === 'found',
-              // An empty member soon looks like a founding of its own, but has no data to keep.
-rejectedText: () => rejectedText(plan, wasEmpty ? [] : replica.foundingConflicts),
-    });
-    // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
-    // So does another backup, from which a state begins at index 1.
-    const isNew = replica.term === 0 || replica.figures().commitIndex === 1;
-    // A restored member goes on while the rest can be a quorum: the stranger may be the wrong one.
-    const isOutvoted = (): boolean => isNew && 2 * peers.strangerCount >= replica.voters.length;
-    const strangerError = (): Error | undefined =>
-      peers.stranger !== undefined && (isOutvoted() || !hasData() || replica.voters.length === 1)
-        ? otherClusterError(directory, peers.stranger)
-        : undefined;
-    return { checked: checked.then((error) => error ?? strangerError()), refused };
-  }
-
+  const { directory, config } = plan;
+  const hasData = (): boolean => replica.kv.localRevision() > 1;
+  const wasEmpty = replica.term === 0;
+  const { checked, refused } = checkWithPeers({
+    settings: config.raft,
+    ended,
+    term: () => replica.term,
+    voterCount: () => replica.voters.length,
+    isVoterAt: (address) =>
+      replica.peers().some((peer) => peer.address === address && replica.voters.includes(peer.id)),
+    hasData,
+    hasListened: plan.first?.intent === 'found',
+    // An empty member soon looks like a founding of its own, but has no data to keep.
+    rejectedText: () => rejectedText(plan, wasEmpty ? [] : replica.foundingConflicts),
+  });
+  // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
+  // So does another backup, from which a state begins at index 1.
+  const isNew = replica.term === 0 || replica.figures().commitIndex === 1;
+  // A restored member goes on while the rest can be a quorum: the stranger may be the wrong one.
+  const isOutvoted = (): boolean => isNew && 2 * peers.strangerCount >= replica.voters.length;
+  const strangerError = (): Error | undefined =>
+    peers.stranger !== undefined && (isOutvoted() || !hasData() || replica.voters.length === 1)
+      ? otherClusterError(directory, peers.stranger)
+      : undefined;
+  return { checked: checked.then((error) => error ?? strangerError()), refused };
+}
 
 /** Throws if a member of a cluster is opened without `members`, and warns if those are outdated. */
-export async function checkMembers({ directory, config, network }: MemberPlan, replica: Replica, logger: Logger): Promise<void> {
-    const { members } = await replica.kv.membership.memberList();
-    const [stored, given] = [members, config.peers].map((list) =>
-      list
-        .map(({ name, address }) => `${name}=${address}`)
-        .sort()
-        .join(','),
+export async function checkMembers(
+  { directory, config, network }: MemberPlan,
+  replica: Replica,
+  logger: Logger,
+): Promise<void> {
+  const { members } = await replica.kv.membership.memberList();
+  const [stored, given] = [members, config.peers].map((list) =>
+    list
+      .map(({ name, address }) => `${name}=${address}`)
+      .sort()
+      .join(','),
+  );
+  if (network !== undefined) {
+    if (members.length === 0 || stored === given) return;
+    logger.warn(
+      '"members" differs from the stored membership, which counts. If a stored address is ' +
+        'wrong, call memberMove with the right one, even if other members already list that',
+      { stored, given },
     );
-    if (network !== undefined) {
-      if (members.length === 0 || stored === given) return;
-      logger.warn(
-        '"members" differs from the stored membership, which counts. If a stored address is ' +
-          'wrong, call memberMove with the right one, even if other members already list that',
-        { stored, given },
-      );
-    } else if (members.filter(({ role }) => role !== 'learner').length !== 1) {
-      throw new CommandError(
-        `${directory} belongs to a cluster (${stored}): pass "members" to openStore, or --endpoints to a command.`,
-      );
-    }
+  } else if (members.filter(({ role }) => role !== 'learner').length !== 1) {
+    throw new CommandError(
+      `${directory} belongs to a cluster (${stored}): pass "members" to openStore, or --endpoints to a command.`,
+    );
   }
+}
 
 function rejectedText({ directory, config }: MemberPlan, conflicts: readonly string[]): string {
   const [conflict] = conflicts;
@@ -76,4 +77,3 @@ function rejectedText({ directory, config }: MemberPlan, conflicts: readonly str
     'memberRemove, then open a new directory with a new "id" and "join: true".'
   );
 }
-

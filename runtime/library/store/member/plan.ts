@@ -25,8 +25,11 @@ import { tokenDigest } from '../../../../store/replica/membership/log-mark';
 import { memberIdOf } from '../../../../setup/data-dir/data-directory';
 import { hasHadLog } from '../../../../setup/data-dir/lost-data';
 import { lacksData, readMemberFile } from '../../../../setup/data-dir/member-file';
-import { findUnfinishedRestore, unfinishedRestoreText } from '../../../../setup/data-dir/unfinished-build';
-import { readKnownPeers } from '../../../replica/known-peers';
+import {
+  findUnfinishedRestore,
+  unfinishedRestoreText,
+} from '../../../../setup/data-dir/unfinished-build';
+import { readKnownPeers } from '../../../../setup/data-dir/known-peers';
 import {
   NAME,
   NETWORK_RULES,
@@ -138,7 +141,8 @@ export function planMember(options: DurableOptions): MemberPlan {
     address: members?.[name] ?? SOLE_ADDRESS,
   });
   const retainedBytes = options.retainedLogBytes ?? (members === undefined ? 0 : 'auto');
-  const config = withStoredIdentity({
+  const config = withStoredIdentity(
+    {
       clusterId,
       ...peerOf(id),
       peers: names.map(peerOf),
@@ -157,7 +161,9 @@ export function planMember(options: DurableOptions): MemberPlan {
       retention: { ...DEFAULT_LOG_RETENTION, retainedBytes },
       ...(members === undefined && SOLE_CONFIG),
       ...(quotaBytes !== undefined && { quotaBytes }),
-    }, directory);
+    },
+    directory,
+  );
   const intent = intentOf(options, directory);
   const mayFound = options.bootstrap !== false && config.isJoining !== true;
   const first = intent && { first: { intent, mayFound } };

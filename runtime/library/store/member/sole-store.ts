@@ -31,30 +31,32 @@ export async function clearOverdue(
 }
 
 /** Stores the given address of the only voter. Members that join dial the stored one. */
-export async function takeAddress(store: SoleStore, { memberId, address }: ReplicaConfig): Promise<void> {
+export async function takeAddress(
+  store: SoleStore,
+  { memberId, address }: ReplicaConfig,
+): Promise<void> {
   const { replica, held, clock, logger } = store;
-    const { kv } = replica;
-    const { members } = await kv.membership.memberList();
-    const own = members.find((each) => each.memberId === memberId);
-    if (replica.voters.join() !== memberId || own?.address === address) return;
-    const waited = new AbortController();
-    try {
-      // The read waits until this member leads.
-      await kv.currentRevision();
-      // No cluster would ever revoke the lock of a process that shared the directory.
-      const folder = await held.use(takeFolderOf);
-      const released = folder && releaseLocks(store, folder);
-      await Promise.race([released, delay(clock, EXPIRY_WAIT_MS, waited.signal)]);
-      await kv.membership.memberMove(memberId, address);
-    } catch (error) {
-      // As on a full disk. The store must open nevertheless, and the next start tries again.
-      if (!(error instanceof KeelsonError)) throw error;
-      logger.warn("failed to store this member's address", { error: error.message });
-    } finally {
-      waited.abort();
-    }
+  const { kv } = replica;
+  const { members } = await kv.membership.memberList();
+  const own = members.find((each) => each.memberId === memberId);
+  if (replica.voters.join() !== memberId || own?.address === address) return;
+  const waited = new AbortController();
+  try {
+    // The read waits until this member leads.
+    await kv.currentRevision();
+    // No cluster would ever revoke the lock of a process that shared the directory.
+    const folder = await held.use(takeFolderOf);
+    const released = folder && releaseLocks(store, folder);
+    await Promise.race([released, delay(clock, EXPIRY_WAIT_MS, waited.signal)]);
+    await kv.membership.memberMove(memberId, address);
+  } catch (error) {
+    // As on a full disk. The store must open nevertheless, and the next start tries again.
+    if (!(error instanceof KeelsonError)) throw error;
+    logger.warn("failed to store this member's address", { error: error.message });
+  } finally {
+    waited.abort();
   }
-
+}
 
 /** Resolves once the locks of dead processes are released. That goes on in the background. */
 function releaseLocks(store: SoleStore, { path: folder }: HostFolder): Promise<void> {

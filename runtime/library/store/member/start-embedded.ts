@@ -14,8 +14,8 @@ import {
   type FirstStart,
   type StoreSite,
 } from '../../../member/start-store-member';
-import { embeddedBudget } from '../../../replica/buffer-sizes';
-import { writeKnownPeers } from '../../../replica/known-peers';
+import { embeddedBudget } from '../../../member/buffer-sizes';
+import { writeKnownPeers } from '../../../../setup/data-dir/known-peers';
 import type { ServiceContext } from '../../../service';
 import { inheritedDeadlines, takeFolderOf, takeSharedFolder } from '../shared/shared-directory';
 import { checkMembers, hearPeers } from './hear-peers';
@@ -119,7 +119,12 @@ async function assemble(
   const connections = new ConnectionLimit(context);
   const network = new MemberNetwork(plan, { connections, logger: context.logger });
   const opened = await site.open({
-    config: { ...config, memory: embeddedBudget(), votesOnceCaughtUp: true, announcesAddress: true },
+    config: {
+      ...config,
+      memory: embeddedBudget(),
+      votesOnceCaughtUp: true,
+      announcesAddress: true,
+    },
     network,
     originOf: network.originOf,
     waitsForSpace: false,

@@ -1,9 +1,9 @@
 /** Takes a started member into service: waits for a quorum, and promotes one added as a voter. */
-import { delay } from '../../base/ports/clock';
-import { isStoreError } from '../../store';
-import { isMeantToVote } from '../../store/member-id';
-import type { Replica } from '../../store/replica';
-import type { ServiceContext } from '../service';
+import { delay, type Clock } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { isStoreError } from '../../errors';
+import { isMeantToVote } from '../../member-id';
+import type { Replica } from '../replica';
 
 const RETRY_MS = 200;
 /** A promotion is normally rejected a few times, while the member catches up. */
@@ -12,7 +12,7 @@ const LOG_INTERVAL_MS = 10_000;
 /** Resolves when the member is current, set up and has its role, or when `signal` aborts. */
 export async function enterService(
   replica: Replica,
-  { clock, logger }: Pick<ServiceContext, 'clock' | 'logger'>,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   signal: AbortSignal,
   setUp?: () => Promise<void>,
 ): Promise<void> {

@@ -6,11 +6,12 @@
  * may be the one with the wrong directory, so a single one stops only an empty member, a sole voter
  * or an old copy. The verdict is saved, because the peers may be down at the next start.
  */
-import { delay, type Clock } from '../../../base/ports/clock';
-import { describeThrown } from '../../../base/thrown';
-import { raftError, type RaftSettings } from '../../../raft';
-import { redialMsOf } from '../../../raft/service';
-import { REJECTED_FILE } from '../../../raft/service/rejected-file';
+import { delay, type Clock } from '../../base/ports/clock';
+import { describeThrown } from '../../base/thrown';
+import type { RaftSettings } from '../core';
+import { raftError } from '../errors';
+import { redialMsOf } from './founders';
+import { REJECTED_FILE } from './rejected-file';
 import type { WatchedNetwork } from './watched-network';
 
 /** How long a start waits for a peer that neither answers nor refuses the connection. */

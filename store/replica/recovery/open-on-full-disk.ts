@@ -1,13 +1,14 @@
 /** Opens a replica whose disk may be full. LevelDB needs some space to open, even for reads. */
-import { backoff } from '../../base/backoff';
-import { isNoSpace } from '../../base/no-space';
-import { delay } from '../../base/ports/clock';
-import { describeWithCauses } from '../../base/thrown';
-import { cutUnusedTail } from '../../raft/wal/cut-tail';
-import { removeRetained } from '../../raft/wal/retained-log';
-import type { EngineSet } from '../../store/engine';
-import { isShortage } from '../../store/engine/level/errors';
-import { Replica, requireOwnLog } from '../../store/replica';
+import { backoff } from '../../../base/backoff';
+import { isNoSpace } from '../../../base/no-space';
+import { delay } from '../../../base/ports/clock';
+import { describeWithCauses } from '../../../base/thrown';
+import { cutUnusedTail } from '../../../raft/wal/cut-tail';
+import { removeRetained } from '../../../raft/wal/retained-log';
+import type { EngineSet } from '../../engine';
+import { isShortage } from '../../engine/level/errors';
+import { Replica } from '../replica';
+import { requireOwnLog } from './own-log';
 
 const RETRY_MS = { first: 500, max: 8_000 } as const;
 /** The WAL's preallocated segment. If it is deleted, the member rebuilds it once there is space. */

@@ -1,11 +1,11 @@
 /** When peers stop a member (R66). `lost-directory.test.ts` has the cases on real sockets. */
 import t from 'tap';
-import { delay } from '../../../base/ports/clock';
-import type { Link, LinkHandler } from '../../../base/ports/network';
-import { Simulator } from '../../../base/test-support/simulator';
-import { EmbeddedCluster } from '../../../raft/test-support/embedded-cluster';
-import { RAFT_PROFILES } from '../../../raft';
-import { CLOSE_CODES } from '../../../raft/transport/hello';
+import { delay } from '../../base/ports/clock';
+import type { Link, LinkHandler } from '../../base/ports/network';
+import { Simulator } from '../../base/test-support/simulator';
+import { EmbeddedCluster } from '../test-support/embedded-cluster';
+import { RAFT_PROFILES } from '..';
+import { CLOSE_CODES } from '../transport/hello';
 import { checkWithPeers } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 

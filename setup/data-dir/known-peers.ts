@@ -6,8 +6,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from '../../base/ports/logger';
 import type { MemberAddress } from '../../store/membership';
-import { writePrivateFile } from '../../setup/data-dir/data-directory';
-import { isMember } from '../../setup/data-dir/member-file';
+import { writePrivateFile } from './data-directory';
+import { isMember } from './member-file';
 
 const FILE = 'peers.json';
 

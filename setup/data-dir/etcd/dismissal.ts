@@ -5,9 +5,9 @@ import { hasCode } from '../../../base/error';
 import { systemCode } from '../../../base/node';
 import type { Logger } from '../../../base/ports/logger';
 import { storeError } from '../../../store';
-import { writePrivateFile } from '../../../setup/data-dir/data-directory';
-import { updateMemberFile, type MemberFile } from '../../../setup/data-dir/member-file';
-import type { ReplicaTuning } from '../../replica/start-replica';
+import type { ReplicaConfig } from '../../../store/replica';
+import { writePrivateFile } from '../data-directory';
+import { updateMemberFile, type MemberFile } from '../member-file';
 
 const MARKER = 'removed';
 const REASON = 'This member was removed, or a recovery has replaced its cluster';
@@ -48,7 +48,7 @@ export function formerClustersOf(
   directory: string,
   identity: MemberFile,
   logger: Logger,
-): ReplicaTuning['formerClusters'] {
+): ReplicaConfig['formerClusters'] {
   let { formerClusterIds = [] } = identity;
   let isRecorded = true;
   return {

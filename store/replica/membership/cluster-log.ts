@@ -3,10 +3,9 @@
  * outage is logged once it outlasts a restart or an election, then every five minutes, and at its
  * end.
  */
-import type { LogFields, Logger } from '../../base/ports/logger';
-import type { MemberList } from '../../store';
-import type { Replica } from '../../store/replica';
-import type { NamedMember } from '../../setup/settings/options';
+import type { LogFields, Logger } from '../../../base/ports/logger';
+import type { MemberAddress, MemberList } from '../../membership';
+import type { Replica } from '../replica';
 
 const GRACE_MS = 2_000;
 const REMINDER_MS = 5 * 60_000;
@@ -25,14 +24,14 @@ export interface ClusterView {
 /** Turns successive views into log lines. */
 export class ClusterLog {
   readonly #logger: Logger;
-  readonly #configured: readonly NamedMember[];
+  readonly #configured: readonly MemberAddress[];
   readonly #quorum: Outage;
   readonly #peers = new Map<string, Outage>();
   readonly #addresses = new Map<string, Outage>();
   #leaderTerm: number | undefined;
 
   /** `configured` are the members that the replica was started with. */
-  constructor(logger: Logger, configured: readonly NamedMember[]) {
+  constructor(logger: Logger, configured: readonly MemberAddress[]) {
     this.#logger = logger;
     this.#configured = configured;
     this.#quorum = new Outage(logger, 'no leader: cannot reach a quorum', 'quorum is restored');

@@ -2,7 +2,7 @@
 import { parseDurationNanos } from '../../base/encoding/go-duration';
 import { CommandError } from '../../base/failure';
 import type { ReplicaConfig } from '../../store/replica';
-import type { DataOptions } from '../../setup/settings/options';
+import type { DataOptions } from './options';
 
 type History = Pick<ReplicaConfig, 'historyKeptMs' | 'historyKeptRevisions' | 'compactEveryMs'>;
 

@@ -1,6 +1,6 @@
 /** What a replica logs about its cluster, and how often. */
 import t from 'tap';
-import { nullLogger, type LogFields } from '../../base/ports/logger';
+import { nullLogger, type LogFields } from '../../../base/ports/logger';
 import { ClusterLog, type ClusterView } from './cluster-log';
 
 const member = (name: string) => ({ memberId: `id-${name}`, name, address: `${name}:1` });

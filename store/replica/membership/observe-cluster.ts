@@ -1,6 +1,6 @@
 /** Samples a replica's view of its cluster, every second and at each change of leadership. */
-import type { Cancel, Clock } from '../../base/ports/clock';
-import type { Replica } from '../../store/replica';
+import type { Cancel, Clock } from '../../../base/ports/clock';
+import type { Replica } from '../replica';
 import type { ClusterView } from './cluster-log';
 
 const SAMPLE_MS = 1_000;

@@ -7,8 +7,8 @@ import type {
   Listener,
   Network,
   Protocol,
-} from '../../../base/ports/network';
-import { CLOSE_CODES } from '../../../raft/transport/hello';
+} from '../../base/ports/network';
+import { CLOSE_CODES } from '../transport';
 
 const OLD_COPY: readonly number[] = [CLOSE_CODES.oldIncarnation, CLOSE_CODES.oldCopy];
 const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, ...OLD_COPY];
