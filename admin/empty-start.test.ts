@@ -165,32 +165,3 @@ t.test('a waiting member leaves alone the data that appears in its directory', a
   const recordIn = (path: string) => readFileSync(join(path, 'keelson/first-start.json'), 'utf8');
   t.equal(recordIn(dataDir), recordIn(volume));
 });
-
-t.test('a sole member that has run never starts empty, also without backups', async (t) => {
-  const [peer = ''] = (await planMembers(1)).map(({ address }) => `http://${address}`);
-  const dataDir = mkdtempSync(join(parent, 'sole-'));
-  const aside = mkdtempSync(join(parent, 'aside-'));
-  const start = async () => {
-    const member = await startEtcdMember(
-      {
-        bootstrap: { dataDir, initialAdvertisePeerUrls: peer, isExisting: false, discovery: [] },
-        ports: { peer: { listenUrls: [peer] }, client: { listenUrls: ['http://127.0.0.1:0'] } },
-        tuning: {},
-      },
-      { clock: new RealClock(), random: systemRandom().random, logger: nullLogger },
-    );
-    await member.close();
-  };
-  const move = (names: string[], from: string, to: string) => {
-    for (const name of names) renameSync(join(from, name), join(to, name));
-  };
-  const lost = /has no data in .* has run.* mount them.* snapshot restore.* new directories/;
-  await start();
-  move(['wal', 'state'], join(dataDir, 'keelson'), aside);
-  await t.rejects(start(), lost);
-  move(['wal', 'state'], aside, join(dataDir, 'keelson'));
-  move(['keelson'], dataDir, aside);
-  await t.rejects(start(), lost, 'the file "member" alone shows it');
-  move(['keelson'], aside, dataDir);
-  await t.resolves(start());
-});

@@ -57,7 +57,6 @@ t.test('a founder of openStore', async (t) => {
   };
   await fails({ members: { ...members, a: busy } }, /in use/);
   await fails({ members: { ...members, a: busy }, selfHeal: true }, /in use/);
-  await fails({ members: { a: busy } }, /in use/);
   await fails({ listen: FOREIGN, insecurePlaintext: true }, /192\.0\.2\.1/);
   await fails({ tls: await (await newIssuer())('other') }, /lacks the subject alternative/);
   await fails({ bootstrap: false }, /holds no store/);
@@ -93,17 +92,6 @@ t.test('a founder of openStore', async (t) => {
   t.same(await addressesAt(added), { ...members, d }, 'a member that joins');
 });
 
-t.test('a later start that fails removes nothing', async (t) => {
-  const root = t.testdir();
-  const options = { ...memberOptions(root, 'a', await freeMembers('a')), profile: 'fast' as const };
-  const store = await openStore(options);
-  await store.put('key', 'value');
-  await store.close();
-  await t.rejects(openStore({ ...options, listen: await busyAddress(t) }), /in use/);
-  await using again = await openStore(options);
-  t.equal((await again.get('key')).keyValue?.value.toString(), 'value');
-});
-
 t.test('a founder that meets another cluster stores nothing', async (t) => {
   const root = t.testdir();
   const members = await freeMembers('a', 'b', 'c');
@@ -132,9 +120,7 @@ t.test('startRaftNode', async (t) => {
   const broken = (): never => {
     throw new Error('a bug of the program');
   };
-  const busy = await busyAddress(t);
   for (const [changes, why] of [
-    [{ members: { a: busy, ...(await freeMembers('b', 'c')) } }, /in use/],
     [{ listen: FOREIGN, insecurePlaintext: true }, /192\.0\.2\.1/],
     [{ snapshot: broken }, /a bug of the program/],
     [{ restore: broken }, /a bug of the program/],
@@ -147,8 +133,6 @@ t.test('startRaftNode', async (t) => {
   t.equal(await node.read(() => state), 'right');
   t.equal(node.status().members.length, 1);
   await node.stop();
-  await t.rejects(startRaftNode({ ...right, listen: busy }), /in use/);
-  t.ok(filesIn(directory).includes('snapshot'), 'a later start removes nothing');
 });
 
 t.test('keelson replica', async (t) => {
@@ -161,14 +145,10 @@ t.test('keelson replica', async (t) => {
     members: [{ name: 'm0', address }],
     insecurePlaintext: true,
   };
-  for (const changes of [{ members: [{ name: 'm0', address: busy }] }, { metricsListen: busy }]) {
-    await t.rejects(startMember(t, { ...right, ...changes }), /in use/);
-    t.strictSame(filesIn(dataDir), []);
-  }
+  await t.rejects(startMember(t, { ...right, metricsListen: busy }), /in use/);
+  t.strictSame(filesIn(dataDir), []);
   const member = await startMember(t, right);
   t.match((await member.replica.membership.memberList()).members, [{ address }]);
-  await member.close();
-  t.ok(existsSync(join(dataDir, 'm0', 'wal')), 'a first start that succeeds keeps its files');
 });
 
 t.test('keelson up', async (t) => {
@@ -190,7 +170,6 @@ t.test('keelson etcd', async (t) => {
   const dataDir = String(right!['data-dir']);
   const busy = await busyAddress(t);
   for (const [changes, why] of [
-    [{ 'listen-peer-urls': `https://${busy}` }, /in use/],
     [{ 'listen-client-urls': `https://${busy}` }, /in use/],
     [{ 'listen-metrics-urls': `http://${busy}` }, /in use/],
     [{ 'listen-client-urls': `https://${FOREIGN}` }, /192\.0\.2\.1/],

@@ -171,7 +171,7 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
     for (const names of [['wal', scene.form.state], ['.']]) {
       const putBack = scene.remove(...names);
       const before = scene.entries();
-      const lost = /is missing|has no data|"bootstrap" is false/;
+      const lost = /is missing.* restore|has run.* mount them|"bootstrap" is false/;
       await t.rejects(scene.start({ hasRun: true }), unusable(scene, lost), names.join());
       t.strictSame(scene.entries(), before);
       putBack();
@@ -206,7 +206,7 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
     await scene.run();
     const putBack = scene.remove('wal');
     fs.symlinkSync('wal', join(scene.directory, 'wal'));
-    await t.rejects(scene.start({ hasRun: true }), /ELOOP/);
+    await t.rejects(scene.start({ hasRun: true }), /(ELOOP|EEXIST).*\/a\/(keelson\/)?wal/);
     putBack();
     t.equal(await scene.run({ hasRun: true }), 2);
   },

@@ -54,7 +54,11 @@ async function increment(store: Store): Promise<number> {
 function served(service: RunningService, address: string): Member {
   return {
     increment: async () => {
-      await using client = connectStore({ endpoints: [address], insecurePlaintext: true, requestTimeoutMs });
+      await using client = connectStore({
+        endpoints: [address],
+        insecurePlaintext: true,
+        requestTimeoutMs,
+      });
       return await increment(client);
     },
     ended: service.ended ?? Promise.resolve(),

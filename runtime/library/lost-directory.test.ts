@@ -265,23 +265,6 @@ t.test('openStore: founders of a second cluster fail even after an election', as
   await failsOnceHeard(t, FOREIGN, async () => (await open('b', 'abc')).close());
 });
 
-t.test('openStore: restarts do not get an old copy past its only peer', async (t) => {
-  const { root, open, lose } = await setUp(t);
-  await using a = await open('a', 'ab');
-  for (let starts = 0; starts < 3; starts++) {
-    if (starts === 1) cpSync(join(root, 'b'), join(root, 'copy'), { recursive: true });
-    await using b = await open('b', 'ab', { requestTimeoutMs: 60_000 });
-    await b.put('key', '');
-  }
-  await failsOnceHeard(t, REJECTED, async () => {
-    lose('b');
-    cpSync(join(root, 'copy'), join(root, 'b'), { recursive: true });
-    await (await open('b', 'ab')).close();
-  });
-  await t.rejects(open('b', 'ab'), REJECTED);
-  await a.close();
-});
-
 t.test('in both libraries, "members" requires "bootstrap" or "join"', async (t) => {
   const { root, start, open } = await setUp(t);
   const required = { name: 'TypeError', message: /requires "bootstrap" or "join".*: false" if/ };

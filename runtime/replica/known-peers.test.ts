@@ -1,15 +1,18 @@
 /** A member whose settings list only itself, after others have joined it. */
+import dns from 'node:dns';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
 import { utf8 } from '../../base/encoding/bytes';
+import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { pollUntil, turnUntil, withTimeout } from '../../base/test-support/wait';
 import type { Revision } from '../../store';
+import { startIdentifiedReplica } from './identified-replica';
 import type { RunningReplica } from './start-replica';
-import { planMembers, startMember } from './test-support/real-members';
+import { CLUSTER_ID, planMembers, startMember } from './test-support/real-members';
 
 const directory = t.testdir();
 
@@ -74,4 +77,27 @@ t.test('a start that waits for a peer stops when its directory is replaced (S70)
   await startMember(t, { ...common, name: 'm1' });
   await pollUntil(async () => !(await isListening(members[0]!.address)));
   t.same(readdirSync(own), []);
+});
+
+t.test('a first start keeps asking a peer whose name does not resolve', async (t) => {
+  const memberDir = join(directory, 'unresolved');
+  const { lookup } = dns;
+  let failures = 0;
+  const failing = (host: string, options: object, done: (error: unknown) => void): void => {
+    if (host !== 'b.invalid') lookup(host, options, done);
+    else {
+      setImmediate(done, Object.assign(new Error('not found'), { code: 'ENOTFOUND' }));
+      // This ends the start.
+      if (++failures === 3) renameSync(memberDir, `${memberDir}.aside`);
+    }
+  };
+  Object.assign(dns, { lookup: failing });
+  t.teardown(() => void Object.assign(dns, { lookup }));
+  const members = [...(await planMembers(1)), { name: 'b', address: 'b.invalid:1' }];
+  const own = { name: 'm0', clusterId: CLUSTER_ID, members, dataDir: directory, memberDir };
+  const starting = startIdentifiedReplica(
+    { ...own, insecurePlaintext: true, profile: 'default' },
+    { clock: new RealClock(), random: systemRandom().random, logger: nullLogger },
+  );
+  await t.rejects(starting, { code: 'DIRECTORY_LOST' });
 });

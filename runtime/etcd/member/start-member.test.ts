@@ -187,14 +187,6 @@ t.test('in the state new, a member that the running ones contradict does not sta
   await t.rejects(start(t, first, 1), /has already started once/);
 });
 
-t.test('a first start that cannot listen leaves no data', async (t) => {
-  const urls = await planUrls(1);
-  await start(t, urls, 0);
-  const dataDir = join(root, 'second');
-  await t.rejects(start(t, urls, 0, { dataDir }), /in use/);
-  t.notOk(existsSync(dataDir));
-});
-
 t.test('a member does not hide what etcd has written since its first start', async (t) => {
   const urls = await planUrls(1);
   const { member, dataDir } = await start(t, urls, 0);

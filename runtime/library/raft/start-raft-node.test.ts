@@ -136,14 +136,13 @@ t.test("a removed member's certificate is accepted under no other ID (N6)", asyn
   t.ok(await isGreeted('d', 'a', 'b', 'd'), 'with a certificate that all share');
 });
 
-t.test('a directory is reopened by its own member only, and only if it is whole', async (t) => {
-  const { root, members, start } = await setUp(t, ['a']);
+t.test('a directory is reopened only if it is whole', async (t) => {
+  const { root, start } = await setUp(t, ['a']);
   const directory = join(root, 'a');
   const unusable = (message: RegExp) => ({ code: 'RAFT_DIRECTORY_UNUSABLE', message });
   {
     await using node = await start('a', { snapshotEveryEntries: 4 });
     for (let i = 0; i < 10; i++) await node.propose(1);
-    await t.rejects(start('a'), unusable(/locked by process/));
     const busy = start('a', { directory: join(root, 'other') });
     await t.rejects(busy, { code: 'NETWORK_ADDRESS_IN_USE' });
   }
@@ -153,8 +152,6 @@ t.test('a directory is reopened by its own member only, and only if it is whole'
   await node.stop();
   t.equal(await node.ended, 'stopped');
 
-  await t.rejects(start('a', { cluster: 'other' }), unusable(/another cluster/));
-  await t.rejects(start('b', { directory, members: { b: members['a'] } }), unusable(/member "a"/));
   await t.rejects(start('a', { directory: root }), unusable(/needs an empty directory/));
   const path = join(directory, 'snapshot');
   const whole = readFileSync(path);

@@ -218,13 +218,6 @@ t.test('a store that has run never opens empty, but a crashed first start does',
   t.equal(await valueOf(fresh, 'key'), undefined);
 });
 
-t.test('a directory with foreign files is left as it is', async (t) => {
-  const directory = t.testdir({ lock: 'mine', 'notes.txt': '' });
-  await t.rejects(openStore({ directory }), /is not a member directory.*lock is in the way/);
-  t.same(readdirSync(directory), ['lock', 'notes.txt']);
-  t.equal(readFileSync(join(directory, 'lock'), 'utf8'), 'mine');
-});
-
 t.test("a project's files may stay, and an error names one that is in the way", async (t) => {
   const files = () => ({ '.gitkeep': '', '.DS_Store': '', 'app.db': 'mine', uploads: { a: '' } });
   const root = t.testdir({

@@ -1,5 +1,4 @@
 /** The option `selfHeal`. */
-import dns from 'node:dns';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -101,23 +100,4 @@ t.test('it needs other members, and its wait can be cancelled', async (t) => {
   const healing = { ...options, bootstrap: undefined, selfHeal: true };
   const signal = AbortSignal.timeout(300);
   await t.rejects(openStore({ ...healing, signal }), { name: 'TimeoutError' });
-});
-
-t.test('it keeps asking a peer whose name does not resolve', async (t) => {
-  const stop = new AbortController();
-  const { lookup } = dns;
-  let failures = 0;
-  const failing = (host: string, options: object, done: (error: unknown) => void): void => {
-    if (host !== 'b.invalid') lookup(host, options, done);
-    else {
-      setImmediate(done, Object.assign(new Error('not found'), { code: 'ENOTFOUND' }));
-      if (++failures === 3) stop.abort();
-    }
-  };
-  Object.assign(dns, { lookup: failing });
-  t.teardown(() => void Object.assign(dns, { lookup }));
-  const members = { ...(await freeMembers('a')), b: 'b.invalid:1' };
-  const options = { ...memberOptions(t.testdir(), 'a', members), insecurePlaintext: true };
-  const opening = openStore({ ...options, selfHeal: true, signal: stop.signal });
-  await t.rejects(opening, { name: 'AbortError' });
 });
