@@ -19,7 +19,7 @@ export function amendDeclarations(converter: Converter): void {
   converter.on(Converter.EVENT_CREATE_DECLARATION, (context: Context, declaration) => {
     const [node] = context.getSymbolFromReflection(declaration)?.declarations ?? [];
     if (node === undefined) return;
-    if (/\/runtime\/[\w-]*settings\.d\.ts$/.test(node.getSourceFile().fileName)) {
+    if (/\/setup\/settings\/[\w-]*settings\.d\.ts$/.test(node.getSourceFile().fileName)) {
       describeSetting(declaration);
     }
     const isType = declaration.kindOf(ReflectionKind.ClassOrInterface);
