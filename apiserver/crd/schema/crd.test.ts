@@ -87,7 +87,32 @@ t.test('the paths of columns', (t) => {
   const cases: readonly (readonly [string, ...Json[]])[] = [
     ['.spec.replicas', 2],
     ['.metadata.annotations.a\\.b/c', 'x'],
-    [".metadata.annotations['a.b/c']", 'x'],
+    [".metadata.annotations['a\\.b/c']", 'x'],
+    [".metadata.annotations['a.b/c']"],
+    [".metadata['annotations.a\\.b/c']", 'x'],
+    ['.status.conditions[].type', 'Ready'],
+    ['.spec.replicas ', 2],
+    ['.spec @.list [1] $.n', 2],
+    ['.spec.replicas}{.spec.on', 2],
+    ['.spec.replicas}{.spec[0]'],
+    ['.spec.replicas "text"', 'text'],
+    ['.spec.replicas word'],
+    [".spec['replicas', 'on']", 2, true],
+    ['.spec.list[?(@.s=="\\x62")].n', 2],
+    ['.spec.list[?(@.s!=")")].n', 1, 2],
+    ['.spec.list[?(@.s>="b")].n', 2],
+    ['.spec.list[?(@.n==1.0)].n'],
+    ['.spec.list[?(@.n!="1")].n'],
+    ['.spec.list[?(@.n=1)].n'],
+    ['.spec.list[?(@.*==1)].n'],
+    [".spec.list[?(@['n','n','n']==1)].n"],
+    ['.spec.list[?(@.s[0])].n', 1, 2],
+    ['.spec.list[0:3].n'],
+    ['.spec.list[0,2].n'],
+    ['.spec.list[::2].n', 1],
+    ['.spec.list[::0].n'],
+    ['.spec[*]'],
+    ['.spec.replicas.'],
     ['.status.conditions[?(@.type=="Ready")].status', 'True'],
     [".status.conditions[?(@.type != 'Ready')].status", 'False'],
     ['.spec.list[?(@.n>1)].s', 'b'],
@@ -103,8 +128,21 @@ t.test('the paths of columns', (t) => {
   ];
   for (const [path, ...wanted] of cases) t.same(parseJsonPath(path)?.(pod), wanted, path);
   const deep = Array.from({ length: 40 }).reduce<Json>((inner) => ({ a: inner }), 0);
-  t.same(parseJsonPath(`${'.'.repeat(12)}b`)?.(deep), [], 'no value is looked at again and again');
-  for (const path of ['spec', '.spec[', '.spec[?(@.a=~"x")]', '.spec[a]']) {
+  t.equal(
+    parseJsonPath('..a'.repeat(40))?.(deep).length,
+    1,
+    'no value is looked at again and again',
+  );
+  t.same(parseJsonPath("['a','a']".repeat(40))?.(deep), [0, 0]);
+  const invalid = [
+    '.spec[',
+    '.spec[?(@.a=~"x")]',
+    '.spec[a]',
+    '.spec["a"]',
+    '.spec[ 0]',
+    '.a....b',
+  ];
+  for (const path of [...invalid, '.a\\', '.a,b', '.a\n', '.a[?(@.b=="\\q")]', '.a 1.2.3']) {
     t.equal(parseJsonPath(path), undefined, path);
   }
   t.end();
@@ -140,6 +178,23 @@ t.test('cells have the type of their column (K36)', (t) => {
     customPrinter([]).columns.map(({ name }) => name),
     ['Name', 'Age'],
   );
+  t.end();
+});
+
+t.test('a cell of the type string has the text that Go prints', (t) => {
+  const column = { name: 'A', type: 'string', format: '', description: '', priority: 0 };
+  const printer = customPrinter([{ ...column, jsonPath: '.spec' }]);
+  const cases: readonly (readonly [Json, string])[] = [
+    [null, '<no value>'],
+    [{ b: '<', a: [1] }, '{"a":[1],"b":"\\u003c"}'],
+    [12345678, '12345678'],
+    [999999.5, '999999.5'],
+    [1000000.5, '1.0000005e+06'],
+    [0.0001, '0.0001'],
+    [-0.000012, '-1.2e-05'],
+    [1e21, '1e+21'],
+  ];
+  for (const [spec, text] of cases) t.equal(printer.cells({ metadata: {}, spec }, 0)[1], text);
   t.end();
 });
 

@@ -1,177 +1,184 @@
 /**
  * The JSONPath of printer columns: what `kubectl get` shows of a custom resource. k8s: client-go
- * util/jsonpath, without the templates around a path.
+ * util/jsonpath, without the loops of its templates.
  *
  *   .spec.replicas   .metadata.annotations.a\.b\/c   .spec['a-b']   .spec.ports[0,2].port
  *   .spec.hosts[*]   .spec.list[-1:]   ..name   .status.conditions[?(@.type=="Ready")].status
  *
- * A missing value, or one of another type than the path expects, selects nothing.
+ * A missing field selects nothing. Any other mismatch fails the whole path, which then selects
+ * nothing either: an index out of range, an index into a map, or a comparison of different types.
  */
-import { isJsonArray, isJsonObject, sameJson } from '../../machinery/json';
-import type { Json } from '../../machinery/object';
+import { utf8 } from '../../../base/encoding/bytes';
+import { goSorted } from '../../machinery/go-sort';
+import { isJsonArray, isJsonObject } from '../../machinery/json';
+import { JsonNumber, type Json } from '../../machinery/object';
+import {
+  isInt64,
+  parsePaths,
+  type Comparison,
+  type Path,
+  type Slice,
+  type Step,
+} from './json-path-syntax';
 
-/** Selects values in a value. */
+/** Selects values in a value. It repeats none more than once. */
 export type JsonPath = (value: Json) => readonly Json[];
 
-type Step = (value: Json) => readonly Json[];
-
-class PathMistake extends Error {
-  override readonly name = 'PathMistake';
-}
+type Values = readonly Json[];
 
 /** Longer paths are rejected, because the cost for each row grows with the length. */
 const pathLengthMax = 1_000;
 
 /** Parses a path; undefined if it is invalid. */
 export function parseJsonPath(text: string): JsonPath | undefined {
-  if (text.length > pathLengthMax) return undefined;
-  try {
-    return pathOf(parseSteps(text));
-  } catch (error) {
-    if (error instanceof PathMistake) return undefined;
-    throw error;
-  }
-}
-
-/** Deduplicates after each step: otherwise every further `..` would multiply the matches. */
-function pathOf(steps: readonly Step[]): JsonPath {
+  const paths = text.length > pathLengthMax ? undefined : parsePaths(text);
+  if (paths === undefined) return undefined;
+  const [first, ...others] = paths;
   return (value) =>
-    steps.reduce<readonly Json[]>((found, step) => [...new Set(found.flatMap(step))], [value]);
+    others.some((path) => select(path, [value]) === undefined)
+      ? []
+      : (select(first, [value]) ?? []);
 }
 
-/** A name after a dot; a backslash escapes the next character. */
-const namePattern = /^\.((?:\\.|[^\\.[\]\s])+)/;
+/** A number as Go holds it: an int64 as a bigint, and any other as a float. */
+export function goNumberOf(value: Json): bigint | number | undefined {
+  if (typeof value !== 'number' && !(value instanceof JsonNumber)) return undefined;
+  const text = typeof value === 'number' ? String(value) : value.text;
+  return isInt64(text) ? BigInt(text) : Number(text);
+}
 
-function parseSteps(text: string): readonly Step[] {
-  const steps: Step[] = [];
-  let rest = text;
-  while (rest !== '' && rest !== '.') {
-    if (rest.startsWith('..')) {
-      steps.push(everythingIn);
-      rest = rest.slice(1);
-      continue;
+/** Undefined if a step fails. */
+function select(path: Path, start: Values): Values | undefined {
+  const { values, hasFailed } = follow(path, start);
+  return hasFailed ? undefined : values;
+}
+
+/** After a failure, the values are those that the failed step was given. */
+function follow(path: Path, start: Values): { values: Values; hasFailed: boolean } {
+  let values = start;
+  for (const step of path) {
+    const next = apply(step, values);
+    if (next === undefined) return { values, hasFailed: true };
+    values = withoutRepeats(next);
+  }
+  return { values, hasFailed: false };
+}
+
+/** Each `..` or union would multiply the matches. A comparison must still see a second one. */
+function withoutRepeats(values: Values): Values {
+  if (values.length <= 2) return values;
+  const counts = new Map<Json, number>();
+  return values.filter((value) => {
+    const count = counts.get(value) ?? 0;
+    counts.set(value, count + 1);
+    return count < 2;
+  });
+}
+
+function apply(step: Step, values: Values): Values | undefined {
+  switch (step.kind) {
+    case 'field':
+      return values.flatMap((value) => fieldOf(value, step.name));
+    case 'children':
+      return values.flatMap(childrenOf);
+    case 'descendants':
+      return values.flatMap(parentsIn);
+    case 'word':
+      return undefined;
+    case 'literal':
+      return typeof step.value === 'string' ? [step.value] : values.map(() => step.value);
+    case 'slice':
+      return sliced(step, values);
+    case 'union': {
+      const parts = step.parts.map((part) => select(part, values));
+      return parts.every((part) => part !== undefined) ? parts.flat() : undefined;
     }
-    const name = namePattern.exec(rest);
-    if (name !== null) {
-      const [whole, escaped = ''] = name;
-      steps.push(escaped === '*' ? childrenOf : fieldStep(escaped.replace(/\\(.)/g, '$1')));
-      rest = rest.slice(whole.length);
-      continue;
-    }
-    const bracket = /^\.?\[/.exec(rest)?.[0];
-    if (bracket === undefined) throw new PathMistake(rest);
-    const end = endOfBracket(rest, bracket.length);
-    steps.push(bracketStep(rest.slice(bracket.length, end)));
-    rest = rest.slice(end + 1);
+    case 'exists':
+      return filtered(values, (item) => follow(step.path, [item]).values.length > 0);
+    case 'comparison':
+      return filtered(values, (item) => holds(step, item));
   }
-  return steps;
 }
 
-/** The index of the closing bracket, skipping those in quotes and filters. */
-function endOfBracket(text: string, start: number): number {
-  let depth = 1;
-  let quote = '';
-  for (let at = start; at < text.length; at++) {
-    const char = text.charAt(at);
-    if (quote !== '') {
-      if (char === quote) quote = '';
-    } else if (char === '"' || char === "'") quote = char;
-    else if (char === '[') depth++;
-    else if (char === ']' && --depth === 0) return at;
-  }
-  throw new PathMistake(text);
+function fieldOf(value: Json, name: string): Values {
+  const field = isJsonObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+  return field === undefined ? [] : [field];
 }
 
-function bracketStep(inside: string): Step {
-  const text = inside.trim();
-  const filter = /^\?\((.*)\)$/s.exec(text)?.[1];
-  if (filter !== undefined) return filterStep(filter);
-  const steps = text.split(/,(?=(?:[^'"]|'[^']*'|"[^"]*")*$)/).map((part) => itemStep(part.trim()));
-  return (value) => steps.flatMap((step) => step(value));
-}
-
-function itemStep(text: string): Step {
-  if (text === '*') return childrenOf;
-  const name = /^'(.*)'$|^"(.*)"$/s.exec(text);
-  if (name !== null) return fieldStep(name[1] ?? name[2] ?? '');
-  const slice = /^(-?\d*)(?::(-?\d*))?(?::(\d+))?$/.exec(text);
-  if (slice === null || text === '') throw new PathMistake(text);
-  const [, start = '', end, every = '1'] = slice;
-  if (end === undefined) {
-    return (value) => {
-      const item = isJsonArray(value) ? value.at(Number(start)) : undefined;
-      return item === undefined ? [] : [item];
-    };
-  }
-  const to = end === '' ? undefined : Number(end);
-  return (value) => {
-    if (!isJsonArray(value)) return [];
-    return value.slice(Number(start), to).filter((_item, i) => i % Number(every) === 0);
-  };
-}
-
-function fieldStep(name: string): Step {
-  return (value) => {
-    const field = isJsonObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
-    return field === undefined ? [] : [field];
-  };
-}
-
-function childrenOf(value: Json): readonly Json[] {
+/** To k8s a string is a list of bytes. No path can tell any after the second from those two. */
+function childrenOf(value: Json): Values {
   if (isJsonArray(value)) return value;
+  if (typeof value === 'string') return [...utf8(value.slice(0, 2)).subarray(0, 2)];
   if (!isJsonObject(value)) return [];
   return Object.values(value).filter((field) => field !== undefined);
 }
 
-function everythingIn(value: Json): readonly Json[] {
-  return [value, ...childrenOf(value).flatMap(everythingIn)];
+/** The value and all within it, without those that have no children. */
+function parentsIn(value: Json): Values {
+  const children = childrenOf(value);
+  return children.length === 0 ? [] : [value, ...children.flatMap(parentsIn)];
 }
 
-/** `@.a`, or two sides with a comparison between; a side is a path or a literal. */
-function filterStep(text: string): Step {
-  const [, left = '', operator = '', right = ''] = /^([^!<>=]+)([!<>=]+)(.+)$/s.exec(text) ?? [];
-  if (operator === '') {
-    const isThere = sideOf(text);
-    return (value) => (isJsonArray(value) ? value.filter((item) => isThere(item).length > 0) : []);
+function sliced({ start, end, stride }: Slice, values: Values): Values | undefined {
+  const found: Json[] = [];
+  for (const list of values) {
+    if (list === null) continue;
+    if (!isJsonArray(list)) return undefined;
+    const index = (given: number): number => (given < 0 ? given + list.length : given);
+    const from = index(start);
+    const to = end === 'afterStart' ? from + 1 : end === 'length' ? list.length : index(end);
+    // In k8s an empty slice also ends the step for the lists after it.
+    if (from === to) break;
+    if (from < 0 || from > to || to > list.length || stride <= 0) return undefined;
+    for (let at = from; at < to; at += stride) found.push(list[at] ?? null);
   }
-  const compare = comparisons[operator];
-  if (compare === undefined) throw new PathMistake(text);
-  const leftSide = sideOf(left);
-  const rightSide = sideOf(right);
-  return (value) => {
-    if (!isJsonArray(value)) return [];
-    return value.filter((item) => {
-      const [a] = leftSide(item);
-      const [b] = rightSide(item);
-      return a !== undefined && b !== undefined && compare(a, b);
-    });
-  };
+  return found;
 }
 
-function sideOf(side: string): JsonPath {
-  const text = side.trim();
-  // k8s: filters cannot be nested. Each level would rescan all that the outer one scans.
-  if (/^@.*\[\s*\?/s.test(text)) throw new PathMistake(text);
-  if (text.startsWith('@')) return pathOf(parseSteps(text.slice(1)));
-  const quoted = /^'(.*)'$|^"(.*)"$/s.exec(text);
-  if (quoted !== null) return () => [quoted[1] ?? quoted[2] ?? ''];
-  if (text === 'true' || text === 'false') return () => [text === 'true'];
-  if (!/^-?\d+(\.\d+)?$/.test(text)) throw new PathMistake(text);
-  return () => [Number(text)];
+function filtered(values: Values, keeps: (item: Json) => boolean | undefined): Values | undefined {
+  const found: Json[] = [];
+  for (const list of values) {
+    if (!isJsonArray(list)) return undefined;
+    for (const item of list) {
+      const isKept = keeps(item);
+      if (isKept === undefined) return undefined;
+      if (isKept) found.push(item);
+    }
+  }
+  return found;
 }
 
-const comparisons: Readonly<Record<string, (a: Json, b: Json) => boolean>> = {
-  '==': sameJson,
-  '!=': (a, b) => !sameJson(a, b),
-  '<': isLess,
-  '<=': (a, b) => isLess(a, b) || sameJson(a, b),
-  '>': (a, b) => isLess(b, a),
-  '>=': (a, b) => isLess(b, a) || sameJson(a, b),
-};
+/** False if a side selects nothing, and undefined if it fails or selects several values. */
+function holds({ left, operator, right }: Comparison, item: Json): boolean | undefined {
+  const sides: Json[] = [];
+  for (const path of [left, right]) {
+    const found = select(path, [item]);
+    if (found === undefined || found.length > 1) return undefined;
+    if (found.length === 0) return false;
+    sides.push(...found);
+  }
+  const [a = null, b = null] = sides;
+  const isOrdered = operator !== '==' && operator !== '!=';
+  const order = isOrdered && typeof a === 'boolean' ? undefined : orderOf(a, b);
+  return order === undefined ? undefined : OPERATORS.get(operator)?.includes(order);
+}
 
-function isLess(a: Json, b: Json): boolean {
-  const isComparable =
-    (typeof a === 'number' && typeof b === 'number') ||
-    (typeof a === 'string' && typeof b === 'string');
-  return isComparable && a < b;
+/** The orders of the two sides for which each operator holds. */
+const OPERATORS: ReadonlyMap<string, readonly number[]> = new Map([
+  ['==', [0]],
+  ['!=', [-1, 1]],
+  ['<', [-1]],
+  ['<=', [-1, 0]],
+  ['>', [1]],
+  ['>=', [0, 1]],
+]);
+
+/** Undefined unless both are strings, booleans, integers or floats. */
+function orderOf(first: Json, second: Json): number | undefined {
+  const a = goNumberOf(first) ?? first;
+  const b = goNumberOf(second) ?? second;
+  if (typeof a === 'object' || typeof b === 'object' || typeof a !== typeof b) return undefined;
+  if (a === b) return 0;
+  const isLess = typeof a === 'string' ? goSorted([a, String(b)])[0] === a : a < b;
+  return isLess ? -1 : 1;
 }

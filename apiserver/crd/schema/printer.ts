@@ -1,6 +1,6 @@
 /** The table of a custom resource (K36): its name, then the columns its definition has. */
-import { stringifyJson } from '../../machinery/json';
-import { JsonNumber, type Json } from '../../machinery/object';
+import { canonicalJson } from '../../machinery/json';
+import type { Json } from '../../machinery/object';
 import { OBJECT_TEXT_MAX } from '../../machinery/size-budget';
 import {
   AGE_DESCRIPTION,
@@ -10,8 +10,9 @@ import {
   type TablePrinter,
 } from '../../machinery/table';
 import { humanDuration, parseTime } from '../../machinery/time';
+import { escapeLikeGo } from '../../schema';
 import type { PrinterColumn } from './definition';
-import { parseJsonPath, type JsonPath } from './json-path';
+import { goNumberOf, parseJsonPath, type JsonPath } from './json-path';
 
 const nameColumn: TableColumn = {
   name: 'Name',
@@ -62,26 +63,32 @@ function tableColumn({ jsonPath, ...column }: PrinterColumn): TableColumn {
 
 /** A value that is not of the column's type gives an empty cell. */
 function cellOf(type: string, value: Json | undefined, nowMs: number): TableCells[number] {
-  if (value === undefined || value === null) return null;
+  if (value === undefined) return null;
+  const number = goNumberOf(value);
   switch (type) {
-    case 'integer': {
-      const number = numberOf(value);
-      return number === undefined ? null : Math.trunc(number);
-    }
+    case 'integer':
+      return number === undefined ? null : Math.trunc(Number(number));
     case 'number':
-      return numberOf(value) ?? null;
+      return number === undefined ? null : Number(number);
     case 'boolean':
       return typeof value === 'boolean' ? value : null;
     case 'date':
       return typeof value === 'string' ? ageOf(value, nowMs) : null;
     default:
-      return typeof value === 'string' ? value : stringifyJson(value);
+      return number === undefined ? textOf(value) : numberText(number);
   }
 }
 
-function numberOf(value: Json): number | undefined {
-  if (value instanceof JsonNumber) return Number(value.text);
-  return typeof value === 'number' ? value : undefined;
+function textOf(value: Json): string {
+  if (value === null) return '<no value>';
+  return typeof value === 'string' ? value : escapeLikeGo(canonicalJson(value));
+}
+
+/** As Go's `%v`, whose exponent has at least two digits. */
+function numberText(number: bigint | number): string {
+  if (typeof number === 'bigint' || number === 0) return String(number);
+  const isPlain = Math.abs(number) >= 1e-4 && Math.abs(number) < 1e6;
+  return isPlain ? String(number) : number.toExponential().replace(/(?<=e.)(?=\d$)/, '0');
 }
 
 function ageOf(time: string, nowMs: number): string {
