@@ -45,3 +45,4 @@ export {
 export { authorizerValue } from './library/authorizer';
 export { textOf } from './library/texts';
 export { parseDuration, parseInstant } from './library/times';
+export { parseUrl } from './library/url-syntax';

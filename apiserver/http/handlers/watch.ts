@@ -14,6 +14,7 @@ import { targetLabels } from '../filters/measure';
 import { ALL_FORMS, checkPartialKind, WITHOUT_TABLE } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
+import { checkWatchHandshake } from '../server/watch-handshake';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { watchFrames, type FrameOptions } from '../encoding/watch-stream';
 import { readSelection } from './selection';
@@ -38,6 +39,7 @@ export async function handleWatch(
     throw notAcceptable(['application/json', PROTOBUF_TYPE].map((type) => `${type};stream=watch`));
   }
   checkPartialKind(form, 'object');
+  checkWatchHandshake(context.request);
   const timeoutMs = lifetimeMs(options.timeoutSeconds ?? 0, parts);
 
   const seat = context.keepSeat?.();

@@ -44,11 +44,19 @@ export function isTokenProtocol(name: string): boolean {
   return name.startsWith(TOKEN);
 }
 
+/** Moves the token to `Authorization`. As in k8s, it must be the only one, beside a subprotocol. */
 function withToken(headers: ApiRequest['headers']): ApiRequest['headers'] {
   const offered = headers['sec-websocket-protocol']?.split(',').map((name) => name.trim());
-  const token = offered?.find((name) => name.startsWith(TOKEN))?.slice(TOKEN.length);
+  const token = offered?.find(isTokenProtocol)?.slice(TOKEN.length);
   if (token === undefined || bearerToken({ headers }) !== undefined) return headers;
-  return { ...headers, authorization: `Bearer ${Buffer.from(token, 'base64url').toString()}` };
+  const others = offered?.filter((name) => !isTokenProtocol(name)) ?? [];
+  const isUsable = others.length > 0 && offered?.length === others.length + 1;
+  return {
+    ...headers,
+    // The bare prefix is no valid token, so the request gets 401 instead of being anonymous.
+    authorization: `Bearer ${isUsable ? Buffer.from(token, 'base64url').toString() : TOKEN}`,
+    'sec-websocket-protocol': others.join(', '),
+  };
 }
 
 /** The values of a header as sent. `raw` alternates names and values. */
