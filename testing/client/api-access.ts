@@ -32,11 +32,17 @@ export class ApiClients {
   readonly folder = new TempFolder();
   readonly #url: string;
   readonly #checkRunning: (method: string) => void;
+  readonly #destination: () => string;
   readonly #agents: Agent[] = [];
   #adminFetch: ApiAccess['fetch'] | undefined;
 
-  /** `checkRunning` throws if the server was stopped. */
-  constructor(url: string, checkRunning: (method: string) => void) {
+  /** `checkRunning` throws if the server was stopped. `destination` is where `fetch` connects. */
+  constructor(
+    url: string,
+    checkRunning: (method: string) => void,
+    destination = (): string => url,
+  ) {
+    this.#destination = destination;
     this.#url = url;
     this.#checkRunning = checkRunning;
   }
@@ -83,7 +89,7 @@ export class ApiClients {
   #resolve(path: unknown): URL {
     const isUrl = typeof path === 'string' || path instanceof URL;
     const url = isUrl ? new URL(path, this.#url) : undefined;
-    if (url?.origin === this.#url) return url;
+    if (url?.origin === this.#url) return new URL(this.#destination() + url.pathname + url.search);
     throw new TypeError(`fetch: expected a path on ${this.#url}, but got ${String(path)}`);
   }
 }

@@ -92,6 +92,10 @@ export class ClusterHost {
     this.#started.cluster.partition(members);
   }
 
+  liveApiServers(): readonly string[] {
+    return this.#started.cluster.liveApiServers;
+  }
+
   async heal(): Promise<void> {
     const { cluster, info } = this.#started;
     await cluster.heal(RECOVERY_TIMEOUT_MS);

@@ -75,6 +75,28 @@ t.test('a cluster keeps its writes through kills, pauses and partitions', async 
   await t.rejects(cluster.heal(), /heal\(\) was called after stop\(\)/);
 });
 
+t.test('the handle leaves an API server that is killed, paused or cut off', async (t) => {
+  await using cluster = await startCluster({ replicas: 1, apiservers: 2, controllers: false });
+  for (const fault of ['kill', 'pause', 'partition'] as const) {
+    const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: fault } };
+    await cluster.apply(object);
+    const following: PromiseWithResolvers<void> = Promise.withResolvers();
+    const hasData = ({ data }: { data?: object }) => (following.resolve(), data);
+    const waiting = cluster.waitFor(object, hasData, { timeoutMs: 60_000 });
+    await following.promise;
+    await cluster[fault]('apiserver-1');
+    await cluster.apply({ ...object, data: { a: 'b' } });
+    t.has(await waiting, { data: { a: 'b' } }, `a wait outlasts ${fault}`);
+    await cluster.waitFor(object, hasData, { timeoutMs: 60_000 });
+    t.equal((await cluster.requests({ verb: 'patch', name: fault })).length, 1, 'of apiserver-2');
+    await cluster.heal();
+  }
+  t.equal((await cluster.requests({ verb: 'patch', name: 'kill' })).length, 0, 'of apiserver-1');
+  const never = t.rejects(cluster.waitFor({ resource: 'pods' }, undefined, { timeoutMs: 60_000 }));
+  await Promise.all(cluster.apiservers.map((name) => cluster.kill(name)));
+  await never;
+});
+
 t.test('holdFormat fails, and names the way back', async (t) => {
   await t.rejects(startCluster({ holdFormat: true }), /"holdFormat" cannot .* 0.9.0 restores/);
 });

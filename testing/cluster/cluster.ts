@@ -5,7 +5,7 @@ import type { UserOptions } from '../options';
 
 /**
  * A replicated cluster of processes, accessed as its administrator. A member is a replica or an
- * API server. `requests`, `watches`, `minimalRoles` and `waitFor` use the first API server.
+ * API server. The handle's own calls use the first API server that is live.
  */
 export interface Cluster extends ApiAccess, ControlApi {
   /** For `connectStore` and the `keelson` commands. Logs are in its `logs` folder. */

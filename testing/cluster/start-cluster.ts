@@ -1,12 +1,14 @@
 /** Starts a cluster of processes from a worker thread, and builds the test's handle to it. */
 import { ControlClient } from '../../admin/api/client';
 import { checkFields, DURATION, rejectExtra } from '../../base/arguments/check-fields';
+import { assert } from '../../base/assert';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';
 import { checkUser } from '../options';
 import { KitThread } from '../kit-thread';
 import type { Cluster } from './cluster';
 import type { ClusterHost, ClusterInfo } from './cluster-host';
+import { LiveServer } from './live-server';
 import { checkClusterOptions, type ClusterOptions } from './options';
 
 type Thread = KitThread<ClusterHost>;
@@ -44,23 +46,24 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
     if (!method.startsWith('faults.') || info.apiServerUrls.length <= 1) return;
     throw new Error(`${method}() requires a single API server: each one has its own faults`);
   };
-  const clients = new ApiClients(info.url, checkRunning);
-  const control = new ControlClient({ url: info.apiServerUrls[0] ?? info.url, tls: info.admin });
+  const live = liveServerOf(thread, info);
+  const clients = new ApiClients(info.url, checkRunning, () => live.url);
   const stop = (): Promise<void> =>
     (stopping ??= stopThread(thread).finally(async () => {
       await clients.close();
-      control.close();
+      live.close();
     }));
   const action =
     (name: Parameters<ClusterHost['act']>[0]) =>
     async (member: string, ...extra: unknown[]) => {
       checkRunning(name);
       rejectExtra(name, extra, 'Call it once for each member.');
-      await thread.call('act', name, memberName(name, member));
+      const victim = memberName(name, member);
+      await live.during(() => thread.call('act', name, victim), name === 'resume' ? '' : victim);
     };
   return {
     ...clients.add('keelson-admin', info.admin),
-    ...controlApi(control, checkControl, () => thread.call('ui')),
+    ...controlApi(live, checkControl, () => thread.call('ui')),
     dataDir: info.dataDir,
     replicas: info.replicas,
     apiservers: info.apiservers,
@@ -78,7 +81,8 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
     restart: async (member, options = {}) => {
       checkRunning('restart');
       checkFields('restart', options, { timeoutMs: DURATION });
-      await thread.call('restart', memberName('restart', member), options.timeoutMs);
+      const victim = memberName('restart', member);
+      await live.during(() => thread.call('restart', victim, options.timeoutMs), victim);
     },
     pause: action('pause'),
     resume: action('resume'),
@@ -86,16 +90,26 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
       checkRunning('partition');
       rejectExtra('partition', extra, 'Pass several members as one array.');
       const members = [given].flat().map((member) => memberName('partition', member));
-      await thread.call('partition', members);
+      await live.during(() => thread.call('partition', members));
     },
     heal: async (...extra: unknown[]) => {
       checkRunning('heal');
       rejectExtra('heal', extra, 'It heals all members. For one, call restart() or resume().');
-      await thread.call('heal');
+      await live.during(() => thread.call('heal'));
     },
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+function liveServerOf(thread: Thread, info: ClusterInfo): LiveServer {
+  const [first, ...others] = info.apiServerUrls.map((url, i) => ({
+    name: info.apiservers[i] ?? '',
+    url,
+    control: new ControlClient({ url, tls: info.admin }),
+  }));
+  assert(first !== undefined, 'the cluster has an API server');
+  return new LiveServer([first, ...others], () => thread.call('liveApiServers'));
 }
 
 function memberName(method: string, member: unknown): string {

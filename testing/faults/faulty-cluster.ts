@@ -108,6 +108,19 @@ export class FaultyCluster {
     });
   }
 
+  /** The API servers that respond. If some of them reach a majority of the replicas, only those. */
+  get liveApiServers(): readonly string[] {
+    const running = this.apiServers.filter((name) => {
+      const child = this.#cluster.child(name);
+      return child?.isReady === true && !child.isPaused;
+    });
+    const connected = running.filter((name) => {
+      const reached = this.replicas.filter((replica) => this.#areConnected(name, replica));
+      return reached.length > this.replicas.length / 2;
+    });
+    return connected.length > 0 ? connected : running;
+  }
+
   /** Lifts all partitions, resumes the paused processes and restarts the dead ones. */
   async heal(timeoutMs: number): Promise<void> {
     for (const { lift } of this.#partitions.splice(0)) lift();
