@@ -147,7 +147,8 @@ export function mayBeInScope(scope: Scope, key: Uint8Array): boolean {
   return isClaim(scope, key) || isInScope(scope, { key, value: Uint8Array.of() });
 }
 
-function namespaceOf(path: string): string | undefined {
+/** The namespace in the path of a key below the registry. */
+export function namespaceOf(path: string): string | undefined {
   const [first = '', ...rest] = path.split('/');
   const names = first.includes('.') || first === 'services' ? rest.slice(1) : rest;
   return names.length === 2 && !CLAIM.test(path) ? names[0] : undefined;

@@ -2,6 +2,7 @@
 export { Control, type ControlOptions, type ControlParts } from './control';
 export { matchValues } from './match';
 export { oneOf } from './query';
+export { resourcesNamed } from './resource-names';
 export type { ControlRequest, ControlRoute } from './route';
 export { controlNotFound } from './route-table';
 export type { FaultStatus, HeldRequest } from './faults/fault';

@@ -26,19 +26,35 @@ export async function resolveResource(
   text: string,
   signal: AbortSignal,
 ): Promise<readonly [NamedResource, ...NamedResource[]]> {
-  const [name = '', ...groupParts] = text.toLowerCase().split('.');
-  const group = groupParts.join('.');
+  const { group } = splitName(text);
   let candidates: readonly NamedResource[] = [...resources.all(), ...resources.served()];
-  if (group !== '') candidates = candidates.filter((each) => each.group === group);
-  if (candidates.length === 0) candidates = await discoverGroup(loopback, group, signal);
-  const [first, ...others] = candidates.filter(({ resource, singular, kind, shortNames }) =>
-    [resource, singular, kind.toLowerCase(), ...shortNames].includes(name),
-  );
-  if (first !== undefined && name !== '') return [first, ...others];
+  if (group !== '' && !candidates.some((each) => each.group === group)) {
+    candidates = await discoverGroup(loopback, group, signal);
+  }
+  const [first, ...others] = resourcesNamed(candidates, text);
+  if (first !== undefined) return [first, ...others];
   throw badRequest(
     `unknown resource ${quoted(text)}: use a name from \`kubectl api-resources\`, such as ` +
       '"configmaps" or "deployments.apps". A CRD must be established first',
   );
+}
+
+/** The candidates with this plural, singular, short name or kind, which a group may follow. */
+export function resourcesNamed<
+  Resource extends Pick<NamedResource, 'group' | 'resource' | 'kind' | 'singular' | 'shortNames'>,
+>(candidates: readonly Resource[], text: string): readonly Resource[] {
+  const { name, group } = splitName(text);
+  return candidates.filter(
+    (each) =>
+      name !== '' &&
+      ['', each.group].includes(group) &&
+      [each.resource, each.singular, each.kind.toLowerCase(), ...each.shortNames].includes(name),
+  );
+}
+
+function splitName(text: string): { readonly name: string; readonly group: string } {
+  const [name = '', ...groupParts] = text.toLowerCase().split('.');
+  return { name, group: groupParts.join('.') };
 }
 
 /** Only discovery knows the resources of an aggregated API. */

@@ -79,6 +79,7 @@ export const ROWS: readonly Row[] = [
   ['apiserver/cacher/', 'apiserver', 'commands'],
   ['apiserver/http/', 'apiserver', 'workloads'],
   ['apiserver/registry/resources/networking/service/claim.ts', 'apiserver', 'testing', 'commands'],
+  ['apiserver/registry/index.ts', 'apiserver', 'testing', 'commands'],
   ['apiserver/registry/', 'apiserver', 'testing'],
   ['apiserver/controllers/', 'apiserver', 'workloads', 'testing'],
   ['apiserver/machinery/', 'apiserver', 'workloads', 'testing', 'commands', 'etcd'],

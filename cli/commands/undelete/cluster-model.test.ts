@@ -23,7 +23,7 @@ import type { UndeleteFlags } from './parts';
 import { undelete } from './run';
 import type { Since } from './since-flag';
 import { APP, asList, asRestore, delayWatches, rangeOf } from './test-support';
-import { scopeOf } from './undelete';
+import { scopeOf } from './target';
 
 interface Held {
   readonly value: string;

@@ -9,8 +9,8 @@ import { parseSince } from './since-flag';
 import type * as Undelete from './undelete';
 
 const WITHOUT_SELECTION = `
-A named key gets its last value. For a prefix, a namespace or a CRD, select what
-to restore with --since, --deleted, --revision or --backup. Without one of them,
+A named key or object gets its last value. For a prefix, a namespace or a CRD,
+select what to restore with --since, --deleted, --revision or --backup. Otherwise
 the command lists the deletions and writes nothing, and --yes makes it fail.`;
 
 const revision = wholeNumber(1, Number.MAX_SAFE_INTEGER);
@@ -31,10 +31,15 @@ export function registerUndelete(program: Command): void {
     .conflicts(['deleted', 'revision']);
   const deleted = new Option('--deleted <n[-m]>', 'restore the keys that these revisions deleted');
   const command = program
-    .command('undelete [key]')
+    .command('undelete')
     .description('Restore deleted keys, or list the deletions.')
+    .usage('[options] [KEY | [KIND/]NAME]')
+    .argument('[target...]', 'a key; or an object, as KIND/NAME, KIND NAME or NAME')
     .option('--prefix [prefix]', 'match by prefix: this value, or the key argument')
-    .option('-n, --namespace <name>', 'a Kubernetes namespace and its objects')
+    .option(
+      '-n, --namespace <name>',
+      "a Kubernetes namespace and its objects, or the named object's namespace",
+    )
     .option('--crd <name>', 'a CustomResourceDefinition and its objects')
     .option('--etcd-prefix <prefix>', "the prefix of Kubernetes' keys", '/registry')
     .addOption(since)
@@ -63,8 +68,8 @@ export function registerUndelete(program: Command): void {
     .option('--timeout <time>', 'wait for a full or unavailable store (default: 10m)', intervalMs)
     .option('--json', 'print JSON, and never ask')
     .addHelpText('after', WITHOUT_SELECTION)
-    .action((key: string | undefined, flags: UndeleteFlags) =>
-      (require('./undelete') as typeof Undelete).runUndelete(key, flags),
+    .action((words: string[], flags: UndeleteFlags) =>
+      (require('./undelete') as typeof Undelete).runUndelete(words, flags),
     );
   for (const option of storeUserOptions()) command.addOption(option);
 }

@@ -1,5 +1,9 @@
 /** What `keelson undelete` does for the clients of the Kubernetes objects that it restores. */
 import t from 'tap';
+import { fromUtf8 } from '../../../base/encoding/bytes';
+import { storeError } from '../../../store';
+import type { UndeleteFlags } from './parts';
+import { readTarget } from './target';
 import { EVER, object, open, terminating } from './test-support';
 
 const ALL = { prefix: '/registry/', ...EVER, yes: true };
@@ -142,4 +146,55 @@ t.test('an object that returns without its CRD or namespace gets a warning', asy
     await s.remove(prefix);
     t.equal((await s.run(ALL))['warnings'], undefined, 'they exist, or return too');
   }
+});
+
+t.test('an object has the names that it has for `keelson history`', async (t) => {
+  const s = await open(t);
+  const find = async (line: string, flags: Partial<UndeleteFlags> = {}): Promise<string> => {
+    const all = { dataDir: '', etcdPrefix: '/registry', show: 1, ...flags };
+    const { range, namespace, crd } = await readTarget(line.split(' '), all)(s.kv);
+    return (namespace ?? crd) === undefined ? fromUtf8(range.start) : `all of ${namespace ?? crd}`;
+  };
+  t.equal(await find('cm/a'), 'cm/a', 'a store without Kubernetes has only keys');
+  const names = { plural: 'devices', singular: 'device', kind: 'Device', shortNames: ['dv'] };
+  await s.put(CRD, JSON.stringify({ spec: { group: 'example.com', scope: 'Namespaced', names } }));
+  await s.put(`${CRD}.encrypted`, 'k8s:enc:aescbc:v1:key:');
+  const others = ['services/specs/shop/web', 'services/specs/lab/web', 'minions/n', 'pods/lab/old'];
+  for (const key of [OLD, 'secrets/db', 'n2', ...others.map((path) => `/registry/${path}`)]) {
+    await s.put(key, object('uid')).then(() => s.remove(key));
+  }
+  await s.put('/registry/pods/lab/old', object('again'));
+  await s.put('pods/present');
+  const shop = { namespace: 'shop' };
+  for (const [line, flags, wanted] of [
+    ['cm/a', {}, '/registry/configmaps/default/a'],
+    ['Deployment.apps web', shop, '/registry/deployments/shop/web'],
+    ['svc/web', { ...shop, etcdPrefix: 'k8s' }, '/k8s/services/specs/shop/web'],
+    ['no/n', shop, '/registry/minions/n'],
+    ['device/old', shop, OLD],
+    ['dv old', shop, OLD],
+    ['devices.example.com/old', shop, OLD],
+    ['old', {}, OLD],
+    ['web', shop, '/registry/services/specs/shop/web'],
+    ['n', shop, '/registry/minions/n'],
+    ['ns/shop', {}, 'all of shop'],
+    ['crd/devices.example.com', {}, 'all of devices.example.com'],
+    ['secrets/db', {}, 'secrets/db'],
+    ['pods/present', {}, 'pods/present'],
+    ['n2', {}, 'n2'],
+    ['secrets db', {}, '/registry/secrets/default/db'],
+    ['cm/a', { prefix: true }, 'cm/a'],
+    ['app/config', { backup: 'file' }, 'app/config'],
+  ] as const) {
+    t.equal(await find(line, flags), wanted, line);
+  }
+  await t.rejects(find('web'), /Several .*\n {2}services\/web -n lab\n {2}services\/web -n shop$/);
+  await t.rejects(find('web', { namespace: 'none' }), /^No deleted object .* "web"/);
+  await t.rejects(find('gadget/a'), /^No deletion of such a key .* No resource is named "gadget"/);
+  await t.rejects(find('device.other.io a'), /^No resource is named/);
+  await t.rejects(find('cm a b'), /Expected one key, or KIND\/NAME/);
+  await t.rejects(find(OLD, shop), /Specify one of/);
+  const details = { reason: 'permissionDenied' };
+  s.kv.list = () => Promise.reject(storeError('STORE_AUTH_REFUSED', 'denied', { details }));
+  t.equal(await find('cm/a'), 'cm/a', 'nor does a user who may not read its keys');
 });

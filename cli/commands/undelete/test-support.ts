@@ -20,7 +20,7 @@ import type { ListReport } from './list';
 import type { Parts, UndeleteFlags } from './parts';
 import type { Report } from './restore';
 import { undelete } from './run';
-import { scopeOf } from './undelete';
+import { scopeOf } from './target';
 
 const DEFAULTS = { dataDir: '', etcdPrefix: '/registry', show: 1000 };
 export const APP = { prefix: '/app/' };

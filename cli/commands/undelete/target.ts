@@ -1,0 +1,62 @@
+/** Reads the arguments of `keelson undelete`: a key, a prefix, or a Kubernetes name. */
+import { posix } from 'node:path';
+import type { PastKv } from '../../../admin/undelete/history';
+import type { Scope } from '../../../admin/undelete/kubernetes';
+import { findKey, mayMeanObject, scopeOfObject } from '../../../admin/undelete/object-names';
+import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { CommandError } from '../../../base/failure';
+import type { UndeleteFlags } from './parts';
+
+/** Finds the scope in a store. */
+type FindScope = (kv: PastKv) => Promise<Scope>;
+
+/**
+ * Throws for arguments that no store could resolve. Two words, or one beside `--namespace`, name an
+ * object. One word alone is a key, unless the store has no trace of it and knows such an object.
+ */
+export function readTarget(words: readonly string[], flags: UndeleteFlags): FindScope {
+  const text = words.length === 0 ? undefined : words.join('/');
+  const parts = text?.split('/') ?? [];
+  const isName = [1, 2].includes(parts.length) && !parts.includes('') && flags.prefix === undefined;
+  if (words.length > 1 && !isName) {
+    throw new CommandError(`Expected one key, or KIND/NAME, not "${words.join(' ')}".`);
+  }
+  const { namespace, ...others } = flags;
+  const scope = scopeOf(text, isName ? others : flags);
+  if (!isName) return () => Promise.resolve(scope);
+  const [name = '', kind] = parts.toReversed();
+  const mayBeKey = words.length === 1 && namespace === undefined;
+  return async (kv) => {
+    if (mayBeKey && !(await mayMeanObject(kv, scope))) return scope;
+    const key = await findKey(kv, scope, { kind, name, namespace });
+    if (key !== undefined) return scopeOfObject(scope, key);
+    // Only the backup may have the key.
+    if (mayBeKey && flags.backup !== undefined) return scope;
+    const noKey = mayBeKey ? 'No deletion of such a key was found. ' : '';
+    throw new CommandError(
+      kind === undefined
+        ? `${noKey}No deleted object in the store's history is named "${name}". For an earlier ` +
+            'deletion, pass its key or KIND/NAME, and a --backup.'
+        : `${noKey}No resource is named "${kind}": use a name from \`kubectl api-resources\`. If ` +
+            'its CRD was deleted, pass --crd. If that is encrypted, pass the key.',
+    );
+  };
+}
+
+/** The scope of a key, or of `--prefix`, `--namespace` or `--crd`. */
+export function scopeOf(key: string | undefined, flags: UndeleteFlags): Scope {
+  const { prefix, namespace, crd } = flags;
+  const [name, ...others] = [key, prefix, namespace, crd].filter(
+    (each) => typeof each === 'string',
+  );
+  if (name === undefined || others.length > 0 || (name === '' && prefix === undefined)) {
+    throw new CommandError('Specify one of a key, --prefix, --namespace and --crd.');
+  }
+  if (crd?.includes('.') === false) {
+    throw new CommandError('--crd needs the full name, such as widgets.example.com.');
+  }
+  const registry = posix.join('/', flags.etcdPrefix, '/');
+  const start = utf8((namespace ?? crd) === undefined ? name : registry);
+  const end = (prefix ?? namespace ?? crd) === undefined ? keyAfter(start) : prefixRangeEnd(start);
+  return { range: { start, end }, registry, namespace, crd };
+}
