@@ -9,6 +9,7 @@ export {
   standardPlugins,
   type ListeningApiServer,
 } from './library/api/create-api-server';
+export type { AdmissionOptions } from './apiserver/admission-file';
 export type { Endpoint, EndpointOptions } from './library/api/listen';
 export { openMemoryStore, type InMemoryStore } from './library/api/open-memory-store';
 export type { ApiServerOptions, CreateApiServerOptions } from './library/api/options';

@@ -146,6 +146,7 @@ t.test('a bad option is named', async (t) => {
     [{ webhooks: { port: '1' } }, /"port" must be a port number, but is '1'/],
     [{ controllers: ['gc'] }, /Controller "gc" is unknown/],
     [{ disableAdmissionPlugins: ['Nope'] }, /"Nope"/],
+    [{ admissionControlConfigFile: 'none.yaml' }, /admission configuration none.yaml: ENOENT/],
     [{ port: Number(new URL(k.url).port) }, /already in use/],
   ];
   for (const [options, message] of cases) await t.rejects(startKeelson(options as never), message);

@@ -1,4 +1,5 @@
 /** Admission (layer 6): the chain and its plugins. */
+export { parseAdmissionConfig, type AdmissionConfig } from './admission-config';
 export { AdmissionChain } from './chain';
 export { ADMISSION_GROUP, ConfigurationCache } from './dynamic/configurations';
 export { isInScope, usageOf, usersOf } from './limits';

@@ -1,6 +1,7 @@
 /** Builds the admission plugins of a server (K74). */
 import type { FeatureGate } from '../features';
 import type { Storage } from '../storage';
+import type { AdmissionConfig } from './admission-config';
 import { dynamicPlugins } from './dynamic/plugins';
 import type { AdmissionParts } from './parts';
 import type { AdmissionPlugin } from './plugin';
@@ -52,8 +53,9 @@ const PLUGIN_GATES: Readonly<Partial<Record<PluginName, FeatureGate>>> = {
 export function standardPlugins(
   parts: StandardPluginsParts,
   selection: PluginSelection = {},
+  config: AdmissionConfig = {},
 ): readonly AdmissionPlugin[] {
-  const plugins = pluginsByName(parts);
+  const plugins = pluginsByName(parts, config);
   return [
     // Kubernetes makes these checks in its registry, so no flag turns them off.
     certificateContent(parts.certificates),
@@ -66,7 +68,10 @@ export function standardPlugins(
   ];
 }
 
-function pluginsByName(parts: StandardPluginsParts): Record<PluginName, AdmissionPlugin> {
+function pluginsByName(
+  parts: StandardPluginsParts,
+  config: AdmissionConfig,
+): Record<PluginName, AdmissionPlugin> {
   const { clock, random } = parts;
   const storage = (resource: string, group = ''): Storage => parts.storageOf({ group, resource });
   const namespaces = storage('namespaces');
@@ -78,12 +83,15 @@ function pluginsByName(parts: StandardPluginsParts): Record<PluginName, Admissio
     LimitRanger: new LimitRanger(storage('limitranges')),
     ServiceAccount: new ServiceAccount({ accounts: storage('serviceaccounts'), clock, random }),
     TaintNodesByCondition: taintNodesByCondition,
-    PodSecurity: new PodSecurity({
-      namespaces,
-      pods: storage('pods'),
-      gates: parts.gates,
-      scheduler: parts.scheduler,
-    }),
+    PodSecurity: new PodSecurity(
+      {
+        namespaces,
+        pods: storage('pods'),
+        gates: parts.gates,
+        scheduler: parts.scheduler,
+      },
+      config.podSecurity,
+    ),
     Priority: new Priority(storage('priorityclasses', 'scheduling.k8s.io')),
     DefaultTolerationSeconds: defaultTolerationSeconds,
     DefaultStorageClass: new DefaultClass(DEFAULT_STORAGE_CLASS, storageClasses),

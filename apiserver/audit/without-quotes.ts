@@ -28,7 +28,7 @@ const PLAIN_KEYS = [
   /^authorization\.k8s\.io\/(decision|reason)$/,
   /^authentication\.kubernetes\.io\/issued-credential-id$/,
   /^(audit\.k8s\.io\/truncated|k8s\.io\/deprecated)$/,
-  /^pod-security\.kubernetes\.io\/enforce-policy$/,
+  /^pod-security\.kubernetes\.io\/(enforce-policy|exempt)$/,
   /^(mutation|failed-open\.(mutation|validating))\.webhook\.admission\.k8s\.io\//,
   /^keelson\.dev\/(stored|managed)-in-(removed|unfit)-version$/,
 ];

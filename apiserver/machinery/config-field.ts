@@ -209,10 +209,18 @@ interface ConfigFormat extends Reading {
 /** Reads a file of the current type, or of an older one. Throws a {@link ConfigError}. */
 export function parseConfig<Name extends string>(
   text: string,
-  { types: [current, ...older], ...reading }: ConfigFormat,
+  { types, ...reading }: ConfigFormat,
   ...names: readonly Name[]
 ): Readonly<Record<Name, ConfigField>> {
-  const root = readConfig(text, reading);
+  return typedFields(readConfig(text, reading), types, ...names);
+}
+
+/** As {@link parseConfig}, for a document that is parsed already, or embedded in another. */
+export function typedFields<Name extends string>(
+  root: ConfigField,
+  [current, ...older]: ConfigFormat['types'],
+  ...names: readonly Name[]
+): Readonly<Record<Name, ConfigField>> {
   const fields = root.fields<Name | 'apiVersion' | 'kind'>('apiVersion', 'kind', ...names);
   // Kubernetes finds the type whatever the case of these two names, unlike all other fields.
   const typeField = (name: 'apiVersion' | 'kind'): ConfigField =>

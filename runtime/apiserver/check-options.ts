@@ -20,6 +20,7 @@ import type {
   ApiFileOptions,
 } from '../../setup/settings/options';
 import { API_SETTINGS } from '../../setup/settings/settings';
+import { loadAdmissionConfig, type AdmissionOptions } from './admission-file';
 import { loadAuditPolicy } from './audit-log';
 import { loadConfigFile } from '../../setup/settings/config-file';
 import { parseEncryptionFile } from './encryption-file';
@@ -62,11 +63,15 @@ function asCommandError<T>(check: () => T): T {
 }
 
 /** Throws a `CommandError` for a file that an API server would reject. */
-export function checkApiFiles(options: ApiFileOptions & Partial<AccessOptions>, warn?: Warn): void {
+export function checkApiFiles(
+  options: ApiFileOptions & Partial<AccessOptions> & AdmissionOptions,
+  warn?: Warn,
+): void {
   const { encryptionProviderConfig: file } = options;
   if (file !== undefined) loadConfigFile('encryption configuration', file, parseEncryptionFile);
   loadAuditPolicy(options, warn);
   loadTokens(options.tokenFile, warn);
+  loadAdmissionConfig(options, warn);
   externalAuthModule(options)?.checkExternalAuth(options, warn);
 }
 

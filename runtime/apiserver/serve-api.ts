@@ -50,6 +50,7 @@ import type {
 import { loadOnce, type CertificateLoader } from '../../setup/pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
 import { API_SETTINGS } from '../../setup/settings/settings';
+import { loadAdmissionConfig } from './admission-file';
 import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
 import { checkApiFeatures, externalAuthModule, loadTokens } from './check-options';
@@ -191,6 +192,7 @@ function apiServerOptions(
   const { clock, random, logger } = context;
   checkApiFeatures(options);
   const staticTokens = loadTokens(options.tokenFile, (message) => logger.warn(message));
+  const admission = loadAdmissionConfig(options, (message) => logger.warn(message));
   const closed = new AbortController();
   defer(() => closed.abort());
   const encryption = openEncryption(options.encryptionProviderConfig, context, closed.signal);
@@ -226,6 +228,7 @@ function apiServerOptions(
       standardPlugins(
         { ...server, certificates: { isCertificate, requestedOrganizations } },
         options,
+        admission,
       ),
     controllers: controllersOf(options),
     workloads: workloadsOf(options, podRuntime),

@@ -66,6 +66,11 @@ export const FEATURE_SETTINGS = {
     help: 'comma-separated default admission plugins to turn off',
     also: ['kit'],
   },
+  admissionControlConfigFile: {
+    kind: 'file',
+    help: "AdmissionConfiguration with Pod Security's defaults and exemptions",
+    also: ['kit'],
+  },
   /** `false` is like envtest. */
   controllers: {
     kind: 'selection',

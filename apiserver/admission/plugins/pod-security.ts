@@ -1,6 +1,7 @@
 /**
- * Enforces the Pod Security Standard that a namespace's labels name (K74). A violating pod is
- * rejected, and a workload that would create such pods gets a warning. k8s: PodSecurity.
+ * Enforces the Pod Security Standard that a namespace's labels name, or else the configured one
+ * (K74). A violating pod is rejected, and a workload that would create such pods gets a warning.
+ * k8s: PodSecurity.
  */
 import { AT_ONCE, type Scheduler, type Work } from '../../../base/async/scheduler';
 import type { FeatureGates, KubernetesVersion } from '../../features';
@@ -9,13 +10,16 @@ import { groupResourceName, type JsonObject, type KubernetesObject } from '../..
 import { forbidden, invalid } from '../../machinery/status';
 import type { Storage, StoredObject } from '../../storage';
 import {
-  LEVELS,
+  ignoredLabelsText,
+  isStricter,
   policyOf,
   reasonsText,
   standardName,
+  UNCONFIGURED,
   violationsOf,
   violationsText,
   type CheckedPod,
+  type PodSecurityConfiguration,
   type Standard,
 } from '../pod-security';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
@@ -38,6 +42,7 @@ const TEMPLATES: ReadonlyMap<string, readonly string[]> = new Map([
 const POD_PARTS: ReadonlySet<string> = new Set(['', 'ephemeralcontainers', 'resize']);
 
 const ENFORCE_POLICY = 'pod-security.kubernetes.io/enforce-policy';
+const EXEMPT = 'pod-security.kubernetes.io/exempt';
 
 /** k8s: at most this many pods are checked when a namespace gets a stricter standard. */
 const PODS_MAX = 3_000;
@@ -53,9 +58,11 @@ export class PodSecurity implements AdmissionPlugin {
   readonly name = 'PodSecurity';
   readonly resources = ['namespaces', ...TEMPLATES.keys()];
   readonly #parts: PodSecurityParts;
+  readonly #configuration: PodSecurityConfiguration;
 
-  constructor(parts: PodSecurityParts) {
+  constructor(parts: PodSecurityParts, configuration = UNCONFIGURED) {
     this.#parts = parts;
+    this.#configuration = configuration;
   }
 
   async validate(attributes: AdmissionAttributes): Promise<void> {
@@ -69,29 +76,38 @@ export class PodSecurity implements AdmissionPlugin {
     const template = TEMPLATES.get(name);
     if (template === undefined) return;
     if (name === 'pods' ? !POD_PARTS.has(subresource) : subresource !== '') return;
-    const { namespace, oldObject } = attributes;
+    const { namespace, oldObject, user } = attributes;
+    const { defaults, exemptions } = this.#configuration;
+    if (exemptions.namespaces.has(namespace) || exemptions.usernames.has(user.name)) {
+      attributes.annotate(EXEMPT, exemptions.namespaces.has(namespace) ? 'namespace' : 'user');
+      return;
+    }
     const labels = (await find(this.#parts.namespaces, namespace))?.metadata.labels;
-    const { policy } = policyOf(labels);
-    const modes = Object.values(policy) as readonly Standard[];
+    const { policy } = policyOf(labels, defaults);
+    const modes = [policy.warn, policy.audit, ...(name === 'pods' ? [policy.enforce] : [])];
     if (modes.every(({ level }) => level === 'privileged')) {
       if (name === 'pods') attributes.annotate(ENFORCE_POLICY, 'privileged:latest');
       return;
     }
     if (name === 'pods' && oldObject !== undefined && !isOther(object, oldObject)) return;
     const pod = checkedPod(objectAt(object, ...template));
+    if (isExempt(pod, this.#configuration)) {
+      attributes.annotate(EXEMPT, 'runtimeClass');
+      return;
+    }
     const server = this.#parts.gates.kubernetesVersion;
-    if (name === 'pods') enforce(attributes, policy.enforce, pod, server);
     const told = (standard: Standard): string | undefined => {
       const violations = violationsOf(standard, pod, server);
       if (violations.length === 0) return undefined;
       const which = JSON.stringify(standardName(standard));
       return `would violate PodSecurity ${which}: ${violationsText(violations)}`;
     };
-    const warning = told(policy.warn);
     const note = told(policy.audit);
-    if (warning !== undefined) attributes.warn(warning);
     if (note !== undefined)
       attributes.annotate('pod-security.kubernetes.io/audit-violations', note);
+    if (name === 'pods') enforce(attributes, policy.enforce, pod, server);
+    const warning = told(policy.warn);
+    if (warning !== undefined) attributes.warn(warning);
   }
 
   /** Validates the labels. Existing pods that violate the new standard stay, but cause warnings. */
@@ -100,8 +116,9 @@ export class PodSecurity implements AdmissionPlugin {
     namespace: KubernetesObject,
   ): Promise<void> {
     const { kind, name, oldObject } = attributes;
-    const { policy, errors } = policyOf(namespace.metadata.labels);
-    const old = policyOf(oldObject?.metadata.labels);
+    const { defaults, exemptions } = this.#configuration;
+    const { policy, errors } = policyOf(namespace.metadata.labels, defaults);
+    const old = policyOf(oldObject?.metadata.labels, defaults);
     const isNew = JSON.stringify(errors) !== JSON.stringify(old.errors);
     if (errors.length > 0 && isNew)
       throw invalid(
@@ -111,15 +128,26 @@ export class PodSecurity implements AdmissionPlugin {
       );
     const now = policy.enforce;
     const before = old.policy.enforce;
-    const isStricter = LEVELS.indexOf(now.level) > LEVELS.indexOf(before.level);
     const isOtherVersion = now.level !== 'privileged' && now.version !== before.version;
-    if (oldObject === undefined || !(isStricter || isOtherVersion)) return;
+    if (oldObject !== undefined && !isStricter(now, before) && !isOtherVersion) return;
+    if (exemptions.namespaces.has(name)) {
+      const ignored = ignoredLabelsText(namespace.metadata.labels, defaults);
+      if (ignored === undefined) return;
+      const subject = `namespace ${JSON.stringify(name)} is exempt from Pod Security`;
+      attributes.warn(`${subject}, and the policy (${ignored}) will be ignored`);
+      return;
+    }
+    if (oldObject === undefined) return;
     const { items } = await listAll(this.#parts.pods, name);
     const server = this.#parts.gates.kubernetesVersion;
     const flow = this.#parts.scheduler?.background(this.name) ?? AT_ONCE;
-    for (const warning of await flow.run(warningsAbout(items, now, name, server)))
-      attributes.warn(warning);
+    const work = warningsAbout(items, now, name, server, this.#configuration);
+    for (const warning of await flow.run(work)) attributes.warn(warning);
   }
+}
+
+function isExempt({ spec }: CheckedPod, { exemptions }: PodSecurityConfiguration): boolean {
+  return exemptions.runtimeClasses.has(textAt(spec, 'runtimeClassName'));
 }
 
 function enforce(
@@ -158,10 +186,12 @@ function* warningsAbout(
   standard: Standard,
   namespace: string,
   server: KubernetesVersion,
+  configuration: PodSecurityConfiguration,
 ): Work<readonly string[]> {
   const byReason = new Map<string, { readonly first: string; readonly others: number }>();
   for (const { object: pod } of pods.slice(0, PODS_MAX)) {
     yield;
+    if (isExempt(checkedPod(pod), configuration)) continue;
     const reasons = reasonsText(violationsOf(standard, checkedPod(pod), server));
     if (reasons === '') continue;
     const { first = pod.metadata.name ?? '', others = -1 } = byReason.get(reasons) ?? {};

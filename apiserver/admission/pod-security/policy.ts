@@ -24,12 +24,17 @@ export interface Policy {
   readonly audit: Standard;
 }
 
+type Labels = Readonly<Record<string, string>>;
+
 const PREFIX = 'pod-security.kubernetes.io/';
 const LATEST = 'latest';
 const NONE: Standard = { level: 'privileged', version: LATEST };
 
-/** Without labels, pods are unrestricted. */
-const OPEN: Policy = { enforce: NONE, warn: NONE, audit: NONE };
+/** The modes, in the order of Kubernetes' messages. */
+export const MODES = ['enforce', 'audit', 'warn'] as const;
+
+/** Without labels or configured defaults, pods are unrestricted. */
+export const OPEN: Policy = { enforce: NONE, warn: NONE, audit: NONE };
 
 /** The policy, and the errors in the labels. */
 export interface ReadPolicy {
@@ -37,32 +42,36 @@ export interface ReadPolicy {
   readonly errors: readonly FieldError[];
 }
 
-/** Reads the labels of a namespace. */
-export function policyOf(labels: Readonly<Record<string, string>> = {}): ReadPolicy {
+/** What is wrong with the version of a standard, if anything. */
+export function versionProblem(version: string): string | undefined {
+  return /^(latest|v1\.(\d|[1-9]\d+))$/.test(version) ? undefined : 'must be "latest" or "v1.x"';
+}
+
+/** Reads the labels of a namespace. `defaults` has what they do not set. */
+export function policyOf(labels: Labels = {}, defaults: Policy = OPEN): ReadPolicy {
   if (!Object.keys(labels).some((name) => name.startsWith(PREFIX))) {
-    return { policy: OPEN, errors: [] };
+    return { policy: defaults, errors: [] };
   }
   const errors: FieldError[] = [];
   const read = (mode: keyof Policy): Standard => {
-    const level = labels[PREFIX + mode];
-    const version = labels[`${PREFIX}${mode}-version`];
-    const isLevel = level === undefined || isKnown(level);
-    const isVersion = version === undefined || /^(latest|v1\.(\d|[1-9]\d+))$/.test(version);
+    const level = labels[PREFIX + mode] ?? defaults[mode].level;
+    const version = labels[`${PREFIX}${mode}-version`] ?? defaults[mode].version;
+    const problem = versionProblem(version);
     const refuse = (name: string, value: string, detail: string): void => {
       errors.push(invalidField(`metadata.labels[${PREFIX}${name}]`, value, detail));
     };
-    if (!isLevel) refuse(mode, level, `must be one of ${LEVELS.join(', ')}`);
-    if (!isVersion) refuse(`${mode}-version`, version, 'must be "latest" or "v1.x"');
+    if (!isKnown(level)) refuse(mode, level, `must be one of ${LEVELS.join(', ')}`);
+    if (problem !== undefined) refuse(`${mode}-version`, version, problem);
     const fallback = mode === 'enforce' ? 'restricted' : 'privileged';
     return {
-      level: isLevel ? (level ?? NONE.level) : fallback,
-      version: isVersion ? (version ?? LATEST) : LATEST,
+      level: isKnown(level) ? level : fallback,
+      version: problem === undefined ? version : LATEST,
     };
   };
   const enforce = read('enforce');
   const audit = read('audit');
   const given = read('warn');
-  const isEnforced = isKnown(labels[`${PREFIX}enforce`] ?? '') && enforce.level !== 'privileged';
+  const isEnforced = isKnown(labels[`${PREFIX}enforce`] ?? '') && isStricter(enforce, given);
   // `warn` defaults to the enforced level, so workloads whose pods would be rejected get a warning.
   const warn =
     labels[`${PREFIX}warn`] === undefined && isEnforced
@@ -71,14 +80,33 @@ export function policyOf(labels: Readonly<Record<string, string>> = {}): ReadPol
   return { policy: { enforce, warn, audit }, errors };
 }
 
+/** Whether the first standard has a stricter level than the second. */
+export function isStricter(standard: Standard, other: Standard): boolean {
+  return LEVELS.indexOf(standard.level) > LEVELS.indexOf(other.level);
+}
+
+/**
+ * What an exemption makes void of a namespace's labels, as `enforce=baseline:latest, warn=...`.
+ * Undefined if they restrict nothing, or only repeat the defaults.
+ */
+export function ignoredLabelsText(labels: Labels = {}, defaults: Policy): string | undefined {
+  const { policy } = policyOf(labels, defaults);
+  const effectOf = (standard: Standard): string =>
+    standard.level === 'privileged' ? '' : standardName(standard);
+  const restricting = MODES.filter((mode) => effectOf(policy[mode]) !== '');
+  const isDefault = MODES.every((mode) => effectOf(policy[mode]) === effectOf(defaults[mode]));
+  if (restricting.length === 0 || isDefault) return undefined;
+  return restricting
+    .filter((mode) => PREFIX + mode in labels || `${PREFIX}${mode}-version` in labels)
+    .map((mode) => `${mode}=${standardName(policy[mode])}`)
+    .join(', ');
+}
+
 function isKnown(level: string): level is Level {
   return (LEVELS as readonly string[]).includes(level);
 }
 
-function versionOf(
-  labels: Readonly<Record<string, string>>,
-  { version }: Standard,
-): { readonly version?: string } {
+function versionOf(labels: Labels, { version }: Standard): { readonly version?: string } {
   return labels[`${PREFIX}warn-version`] === undefined ? { version } : {};
 }
 

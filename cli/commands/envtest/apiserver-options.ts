@@ -46,6 +46,7 @@ export function standInOptionsOf(flags: GoFlags, warn: Warn): ApiServerStandInOp
     ...auditOf(flags),
     ...frontProxyOf(flags),
     ...defined({
+      admissionControlConfigFile: flags.text('admission-control-config-file'),
       advertiseAddress: ipAddress(flags, 'advertise-address'),
       apiserverCount: nonZero(flags.count('apiserver-count')),
       enablePriorityAndFairness: flags.bool('enable-priority-and-fairness'),

@@ -89,6 +89,13 @@ t.test('a flag whose loss weakens security is an error, unless its value is met 
   t.end();
 });
 
+t.test('the admission configuration is passed on', (t) => {
+  const flags = parse(`${REQUIRED} --admission-control-config-file=a.yaml`);
+  t.same(flags.unmet('rejected'), []);
+  t.has(standInOptionsOf(flags, String), { admissionControlConfigFile: 'a.yaml' });
+  t.end();
+});
+
 t.test('the flags of bootstrap tokens and the Node authorizer say that they are absent', (t) => {
   const written = t.capture(process.stderr, 'write', () => true);
   readFlags(APISERVER_FLAGS, ['--enable-bootstrap-token-auth'], String);

@@ -112,6 +112,15 @@ t.test('each start warns of a protection that the file turns off', (t) => {
   t.end();
 });
 
+t.test('a plain restart keeps the file of Pod Security', (t) => {
+  for (const command of ['up', 'serve'] as const) {
+    const { start } = open(t, command);
+    start('--admission-control-config-file=/etc/admission.yaml');
+    t.has(start('--no-encryption').options, { admissionControlConfigFile: '/etc/admission.yaml' });
+  }
+  t.end();
+});
+
 t.test('serve remembers its own flags', (t) => {
   const { start } = open(t, 'serve');
   const { options } = start('--profile=fast', '--quota-bytes=1GiB');

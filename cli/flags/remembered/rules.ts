@@ -36,6 +36,8 @@ const REMEMBERED = new Set<string>([
     'profile',
     'featureGates',
     'enableAdmissionPlugins',
+    // Its exemptions widen access, but without the file no default standard would be enforced.
+    'admissionControlConfigFile',
     'controllers',
     'serviceClusterIpRange',
     'serviceAddress',

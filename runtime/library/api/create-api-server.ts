@@ -9,7 +9,7 @@ import {
   X509Authenticator,
 } from '../../../apiserver/auth';
 import { featureGatesOf } from '../../../apiserver/features';
-import { checkFields, STRINGS } from '../../../base/arguments/check-fields';
+import { checkFields, STRING, STRINGS } from '../../../base/arguments/check-fields';
 import {
   isCertificate,
   NodeHttpsClient,
@@ -20,6 +20,7 @@ import {
 } from '../../../base/node';
 import { nullLogger } from '../../../base/ports/logger';
 import type * as Workloads from '../../../workloads';
+import { loadAdmissionConfig, type AdmissionOptions } from '../../apiserver/admission-file';
 import { readVersion, recordVersion } from '../../apiserver/stored-version';
 import { serviceAccountTokens } from './service-account-tokens';
 import { listen, type Endpoint, type EndpointOptions } from './listen';
@@ -38,15 +39,17 @@ type PluginParts = Parameters<typeof apiserver.standardPlugins>[0];
 /** Kubernetes' default admission plugins, changed by `selection`, in Kubernetes' order. */
 export function standardPlugins(
   parts: Omit<AdmissionParts, 'gates'> & Partial<PluginParts>,
-  selection: apiserver.PluginSelection = {},
+  selection: AdmissionOptions = {},
 ): readonly AdmissionPlugin[] {
   const names = checkFields('standardPlugins', selection, {
     enableAdmissionPlugins: STRINGS,
     disableAdmissionPlugins: STRINGS,
+    admissionControlConfigFile: STRING,
   });
   const { certificates = { isCertificate, requestedOrganizations } } = parts;
   const { gates = featureGatesOf() } = parts;
-  return apiserver.standardPlugins({ ...parts, certificates, gates }, names);
+  const config = loadAdmissionConfig(names, (message) => parts.logger?.warn(message));
+  return apiserver.standardPlugins({ ...parts, certificates, gates }, names, config);
 }
 
 /**

@@ -9,6 +9,7 @@ export const APISERVER_FLAGS: FlagTable = {
   program: 'kube-apiserver',
   syntax: 'pflag',
   honoured: {
+    'admission-control-config-file': 'string',
     'advertise-address': 'string',
     'anonymous-auth': 'bool',
     'api-audiences': 'strings',
@@ -77,7 +78,6 @@ export const APISERVER_FLAGS: FlagTable = {
   },
   rejected: {
     'admission-control': 'strings',
-    'admission-control-config-file': 'string',
     'allow-privileged': 'bool',
     'audit-log-mode': 'string',
     'audit-webhook-config-file': 'string',

@@ -100,7 +100,10 @@ function auditFlags({ directory }: Workspace): readonly string[] {
 }
 
 /** Starts the real kube-apiserver. */
-export async function observeReference({ command }: ReferenceBinary): Promise<ObservedServer> {
+export async function observeReference(
+  { command }: ReferenceBinary,
+  flags: readonly string[] = [],
+): Promise<ObservedServer> {
   const workspace = new Workspace('audit');
   const server = await startReference([], command, {
     users: ALL_USERS,
@@ -109,6 +112,7 @@ export async function observeReference({ command }: ReferenceBinary): Promise<Ob
       '--api-audiences=https://kubernetes.default.svc.cluster.local',
       '--max-requests-inflight=0',
       '--max-mutating-requests-inflight=0',
+      ...flags,
     ],
   });
   return new ObservedServer(server.endpoint, workspace, () => server.close());
@@ -118,13 +122,14 @@ export async function observeReference({ command }: ReferenceBinary): Promise<Ob
 export async function observeKeelson(
   kubernetesVersion: string,
   kind: ServerKind,
+  flags: readonly string[] = [],
 ): Promise<ObservedServer> {
   const workspace = new Workspace('sequences');
   const { url, authority } = await runKeelsonUp(workspace, {
     kind,
     features: { kubernetesVersion },
     users: ALL_USERS,
-    flags: auditFlags(workspace),
+    flags: [...auditFlags(workspace), ...flags],
   });
   return new ObservedServer({ url, tls: { ca: authority } }, workspace);
 }

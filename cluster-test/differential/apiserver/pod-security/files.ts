@@ -1,0 +1,101 @@
+/** Admission configurations, with the verdicts of kube-apiserver 1.34 and of keelson. */
+import type { JsonObject } from '../../../../apiserver/machinery/object';
+
+/** A file, as its differences from a valid one. */
+export interface AdmissionFile {
+  readonly root?: JsonObject;
+  readonly plugins: readonly JsonObject[];
+  /** The content of `other.yaml` beside it. */
+  readonly other?: JsonObject;
+  /** Matches keelson's error. Absent if the file is valid. */
+  readonly error?: RegExp;
+  /** kube-apiserver ignores a part of it, where keelson fails. */
+  readonly isIgnored?: true;
+}
+
+const GROUP = 'pod-security.admission.config.k8s.io';
+
+/** A PodSecurityConfiguration with these fields. */
+export function podSecurity(fields: JsonObject = {}): JsonObject {
+  return { apiVersion: `${GROUP}/v1`, kind: 'PodSecurityConfiguration', ...fields };
+}
+
+/** The text of a file. */
+export function admissionText({ root, plugins }: AdmissionFile): string {
+  const type = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'AdmissionConfiguration' };
+  return JSON.stringify({ ...type, plugins, ...root });
+}
+
+const name = 'PodSecurity';
+const embedded = (fields: JsonObject, error?: RegExp): AdmissionFile => ({
+  plugins: [{ name, configuration: podSecurity(fields) }],
+  ...(error && { error }),
+});
+const plain = embedded({});
+const byPath = [{ name, path: 'other.yaml' }];
+
+/** By title. */
+export const ADMISSION_FILES: Readonly<Record<string, AdmissionFile>> = {
+  'only a type': plain,
+  'the older version': { ...plain, root: { apiVersion: 'apiserver.k8s.io/v1alpha1' } },
+  v1beta1: embedded({ apiVersion: `${GROUP}/v1beta1` }),
+  v1alpha1: embedded({ apiVersion: `${GROUP}/v1alpha1` }),
+  'a path': { plugins: byPath, other: podSecurity() },
+  'an empty path': { plugins: [{ name, path: '', configuration: podSecurity() }] },
+  'empty values': embedded({ defaults: { enforce: '', 'warn-version': '' }, exemptions: null }),
+  'a later version': embedded({ defaults: { enforce: 'baseline', 'enforce-version': 'v1.99' } }),
+  'no plugins': { plugins: [] },
+  'a wrong version': {
+    ...plain,
+    root: { apiVersion: 'apiserver.config.k8s.io/v1alpha1' },
+    error: /apiVersion: Unsupported value/,
+  },
+  'no wrapper': {
+    ...plain,
+    root: { ...podSecurity(), plugins: undefined },
+    error: /is a PodSecurityConfiguration. Pass an AdmissionConfiguration/,
+  },
+  'an unknown field': { ...plain, root: { owner: 'a' }, error: /unknown field "owner"/ },
+  'an unknown field of a plugin': {
+    plugins: [{ name, config: podSecurity() }],
+    error: /unknown field "plugins\[0\].config"/,
+  },
+  'a missing path': { plugins: [{ name, path: 'none.yaml' }], error: /none.yaml: ENOENT/ },
+  'a mistake behind a path': {
+    plugins: byPath,
+    other: podSecurity({ default: {} }),
+    error: /other.yaml: unknown field "default"/,
+  },
+  v2: embedded({ apiVersion: `${GROUP}/v2` }, /configuration.apiVersion: Unsupported value/),
+  'no kind': embedded({ kind: undefined }, /configuration.kind: Required value/),
+  'a misspelled mode': embedded({ defaults: { enforced: 'baseline' } }, /defaults.enforced"/),
+  'a wrong level': embedded({ defaults: { warn: 'Baseline' } }, /warn: Unsupported value/),
+  'a version without v': embedded({ defaults: { 'audit-version': '1.30' } }, /"latest" or "v1.x"/),
+  'a number as version': embedded({ defaults: { 'audit-version': 1.3 } }, /must be a string/),
+  'a pattern': embedded({ exemptions: { namespaces: ['kube-*'] } }, /namespaces\[0\]: Invalid/),
+  'a wrong class': embedded({ exemptions: { runtimeClasses: ['A'] } }, /Classes\[0\]: Invalid/),
+  'an empty user': embedded({ exemptions: { usernames: [''] } }, /usernames\[0\]: Required/),
+  'a repeated user': embedded({ exemptions: { usernames: ['a', 'a'] } }, /\[1\]: Duplicate/),
+  'no list': embedded({ exemptions: { namespaces: 'a' } }, /must be a list/),
+  'no configuration': { plugins: [{ name }], error: /set it, or path/, isIgnored: true },
+  'a path and a configuration': {
+    plugins: [{ name, path: 'other.yaml', configuration: podSecurity() }],
+    error: /path: .* has no effect beside configuration/,
+    isIgnored: true,
+  },
+  'two entries': {
+    plugins: [...plain.plugins, ...plain.plugins],
+    error: /plugins\[1\].name: Duplicate value/,
+    isIgnored: true,
+  },
+  'a misspelled plugin': {
+    plugins: [{ name: 'podSecurity', configuration: podSecurity() }],
+    error: /"podSecurity": keelson can configure only the plugin PodSecurity/,
+    isIgnored: true,
+  },
+  'another plugin': {
+    plugins: [...plain.plugins, { name: 'EventRateLimit', path: 'other.yaml' }],
+    error: /plugins\[1\].name: .*"EventRateLimit": keelson can configure only/,
+    isIgnored: true,
+  },
+};

@@ -1,0 +1,104 @@
+/** keelson accepts the admission files that kube-apiserver accepts, unless a part has no effect. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { parseAuditPolicy } from '../../../../apiserver/audit';
+import { make, pod } from '../../../../apiserver/test-support/admission';
+import { startTestApi } from '../../../../apiserver/test-support/test-api';
+import { standardPlugins } from '../../../../runtime/api-entry';
+import { checkApiFiles } from '../../../../runtime/apiserver/check-options';
+import { ADMISSION_FILES, admissionText, podSecurity, type AdmissionFile } from './files';
+
+const directory = t.testdir();
+
+function optionsOf(file: AdmissionFile): { admissionControlConfigFile: string } {
+  writeFileSync(join(directory, 'file'), admissionText(file));
+  writeFileSync(join(directory, 'other.yaml'), JSON.stringify(file.other ?? {}));
+  return { admissionControlConfigFile: join(directory, 'file') };
+}
+
+t.test('an error names the file and the mistake', (t) => {
+  for (const [title, file] of Object.entries(ADMISSION_FILES)) {
+    const check = (): void => checkApiFiles(optionsOf(file));
+    if (file.error === undefined) t.doesNotThrow(check, title);
+    else
+      t.throws(
+        check,
+        { message: new RegExp(`configuration .*/file: .*${file.error.source}`) },
+        title,
+      );
+  }
+  t.end();
+});
+
+t.test('a file without effect gets a warning', (t) => {
+  const warnings: string[] = [];
+  const warn = (message: string): void => void warnings.push(message);
+  const plugins = [{ name: 'PodSecurity', configuration: podSecurity() }];
+  checkApiFiles(optionsOf({ plugins }), warn);
+  checkApiFiles(optionsOf({ plugins: [] }), warn);
+  checkApiFiles({ ...optionsOf({ plugins }), disableAdmissionPlugins: ['PodSecurity'] }, warn);
+  t.match(warnings, [/no plugin is configured/, /--disable-admission-plugins turns it off/]);
+  t.end();
+});
+
+t.test('defaults hold where no label does, and never for what is exempt', async (t) => {
+  const other = podSecurity({
+    defaults: {
+      enforce: 'baseline',
+      'enforce-version': 'v1.30',
+      warn: 'restricted',
+      audit: 'baseline',
+    },
+    exemptions: { namespaces: ['free'], usernames: ['ops'], runtimeClasses: ['kata'] },
+  });
+  const options = {
+    ...optionsOf({ plugins: [{ name: 'PodSecurity', path: 'other.yaml' }], other }),
+    disableAdmissionPlugins: ['ServiceAccount'],
+  };
+  const events: string[] = [];
+  const policy = parseAuditPolicy(
+    '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata, verbs: [create]}]}',
+  );
+  const api = await startTestApi(t, {
+    admissionPlugins: (parts) => standardPlugins(parts, options),
+    auditLog: { policy, write: (line) => events.push(line) > 0 },
+  });
+  const label = 'pod-security.kubernetes.io/enforce';
+  const create = async (name: string, level?: string): Promise<unknown> => {
+    const metadata = { name, labels: level === undefined ? {} : { [label]: level } };
+    return (await make(api, '/api/v1/namespaces', { metadata })).headers['warning'];
+  };
+  const post = (namespace: string, spec: object, headers = {}): ReturnType<typeof api.post> =>
+    api.call('POST', `/api/v1/namespaces/${namespace}/pods`, {
+      headers,
+      body: { ...pod('', {}, spec), metadata: { generateName: 'p' } },
+    });
+  const onHost = { hostNetwork: true };
+
+  t.match((await post('default', onHost)).json, { code: 403, message: '"baseline:v1.30": host' });
+  t.match(events.at(-1), 'audit-violations', 'a rejected Pod is audited too');
+  t.match((await post('default', {})).headers['warning'], [/would violate .*restricted:latest/]);
+  await create('open', 'privileged');
+  t.equal((await post('open', onHost)).status, 201, 'a label overrides the default');
+  await create('same', 'baseline');
+  t.match((await post('same', {})).headers['warning'], [/restricted/], 'and weakens no warning');
+
+  t.match(await create('free', 'restricted'), [/exempt .* \(enforce=restricted:v1.30\) will be/]);
+  await make(api, '/apis/node.k8s.io/v1/runtimeclasses', {
+    metadata: { name: 'kata' },
+    handler: 'h',
+  });
+  const asOps = { 'impersonate-user': 'ops', 'impersonate-group': 'system:masters' };
+  for (const { status, headers } of [
+    await post('free', onHost),
+    await post('same', { ...onHost, runtimeClassName: 'kata' }),
+    await post('default', onHost, asOps),
+  ]) {
+    t.same([status, headers['warning']], [201, undefined]);
+  }
+  t.same(events.join().match(/(?<=io\/exempt":")\w+/g), ['namespace', 'runtimeClass', 'user']);
+  const stricter = { metadata: { labels: { [label]: 'restricted' } } };
+  const { headers } = await api.patch('/api/v1/namespaces/same', 'merge', stricter);
+  t.match(headers['warning'], [/existing pods/, /^299 - "p\w+: /], 'the exempt Pod is not counted');
+});
