@@ -36,7 +36,7 @@ export async function findKey(
 ): Promise<string | undefined> {
   const { kind, name, namespace = 'default' } = object;
   if (kind === undefined) return findDeleted(kv, scope, object);
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- loads most of the API server
+  // Loaded only when needed: the kinds bring in most of the API server.
   const { findResource } = require('./stored-resources') as typeof import('./stored-resources');
   const resource = await findResource(kv, scope, kind);
   if (resource === undefined) return undefined;
