@@ -3,6 +3,7 @@ import type { ControlParts, ControlRoute } from '../../apiserver/control';
 import { addProcessMetrics } from '../../base/node/process/process-metrics';
 import { dataPaths } from '../../setup/data-dir/data-directory';
 import type { StorageOptions } from '../../setup/settings/etcd-servers';
+import { addCertificateMetrics } from '../../setup/monitoring/resource-metrics';
 import { CertificateReloader } from '../../setup/pki/certificate-reloader';
 import { LOADED_FILES_ROUTE } from '../../setup/pki/loaded-files';
 import { pkiPaths } from '../../setup/pki/pki';
@@ -66,6 +67,7 @@ async function assemble(
   };
   const { api, http, address } = await serveApi(withFrontProxy(options), backend, context, defer);
   addProcessMetrics(api.metrics);
+  addCertificateMetrics(api.metrics, () => certificates.contents());
   serving.attach(http);
   keys.attach(http);
   isAttached = true;

@@ -70,6 +70,10 @@ export function networkMetrics(
     help: '1 if this member is connected to another, by member ID.',
     labelNames: ['Local', 'Remote'],
   });
+  const members = registry.gauge({
+    name: 'keelson_raft_members',
+    help: 'Members of the cluster as this one knows it, including learners.',
+  });
   const dropped = new Map<string, number>();
   return (traffic, peers) => {
     for (const { metric, isOfMembers, read } of bytes) {
@@ -78,6 +82,7 @@ export function networkMetrics(
     for (const { peer, roundTripsMs } of traffic) {
       for (const ms of roundTripsMs.splice(0)) roundTrips.observe([peer], ms / 1_000);
     }
+    members.set([], peers.length + 1);
     // A removed member must not look unreachable.
     registry.removeSeries((name) => name === 'etcd_network_active_peers');
     for (const { id, droppedMessages, isConnected } of peers) {

@@ -81,8 +81,8 @@ const GAUGES: readonly Row[] = [
 /** etcd's size metrics. All are equal, since space is reclaimed without defragmentation. */
 const SIZES = [
   ['etcd_mvcc_db_total_size_in_bytes', 'Size that counts against the quota.'],
-  ['etcd_mvcc_db_total_size_in_use_in_bytes', 'The same, since no space is left to defragment.'],
-  ['etcd_debugging_mvcc_db_total_size_in_bytes', 'The same, under its name up to etcd 3.4.'],
+  ['etcd_mvcc_db_total_size_in_use_in_bytes', 'Equals etcd_mvcc_db_total_size_in_bytes.'],
+  ['etcd_debugging_mvcc_db_total_size_in_bytes', 'Old name of etcd_mvcc_db_total_size_in_bytes.'],
 ] as const;
 
 const LAG = 'keelson_raft_member_lag_entries';
@@ -106,9 +106,9 @@ const COUNTERS: readonly Row[] = [
 
 /** The metrics of one replica. They exist before it, since its disk and engines report to them. */
 export class ReplicaMetrics {
+  readonly registry = new MetricsRegistry();
   readonly etcdCalls: EtcdCallMetrics;
   readonly #clock: Clock;
-  readonly #registry = new MetricsRegistry();
   readonly #syncs: HistogramSeries;
   readonly #commits: HistogramSeries;
   readonly #healthy: CounterSeries;
@@ -116,9 +116,9 @@ export class ReplicaMetrics {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.etcdCalls = new EtcdCallMetrics(this.#registry, clock);
+    this.etcdCalls = new EtcdCallMetrics(this.registry, clock);
     const durations = (name: string, help: string): HistogramSeries =>
-      this.#registry.histogram({ name, help, buckets: SYNC_BUCKETS }).series();
+      this.registry.histogram({ name, help, buckets: SYNC_BUCKETS }).series();
     this.#syncs = durations(
       'etcd_disk_wal_fsync_duration_seconds',
       'Time to write and sync a batch of the log.',
@@ -128,7 +128,7 @@ export class ReplicaMetrics {
       'Time to write a batch of applied entries to LevelDB.',
     );
     const count = (name: string, help: string): CounterSeries =>
-      this.#registry.counter({ name, help }).series();
+      this.registry.counter({ name, help }).series();
     this.#healthy = count('etcd_server_health_success', 'Requests for /health that passed.');
     this.#unhealthy = count('etcd_server_health_failures', 'Requests for /health that failed.');
   }
@@ -149,7 +149,7 @@ export class ReplicaMetrics {
   /** Declares all that is read of a replica; the function it returns answers a scrape. */
   attach(metered: MeteredReplica): () => Promise<string> {
     const { replica, traffic, memberId } = metered;
-    const registry = this.#registry;
+    const { registry } = this;
     const gauges = GAUGES.map(([name, help, read]) => ({
       read,
       metric: registry.gauge({ name, help }),

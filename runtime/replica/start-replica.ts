@@ -2,6 +2,7 @@
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { ConnectionLimit, type HeldDirectory } from '../../base/node';
+import { diskSpaceAt } from '../../base/node/disk/free-bytes';
 import type { SameUserOptions } from '../../base/node/network/same-user/same-user-guard';
 import { RAFT_PROFILES } from '../../raft';
 import { isMeantToVote } from '../../store/member-id';
@@ -17,6 +18,7 @@ import {
   type StoreSite,
 } from '../member/start-store-member';
 import { followMembership } from '../../setup/machines/membership';
+import { addCertificateMetrics, addDiskMetrics } from '../../setup/monitoring/resource-metrics';
 import type { DataOptions, SlowOptions } from '../../setup/settings/options';
 import { CertificateReloader } from '../../setup/pki/certificate-reloader';
 import { withLoadedFiles } from '../../setup/pki/loaded-files';
@@ -182,6 +184,8 @@ async function assemble(
     log.checkAddresses(await replica.kv.membership.memberList());
   }
   const scrape = metrics.attach({ replica, traffic, connections, memberId: config.memberId });
+  addCertificateMetrics(metrics.registry, () => certificates.contents());
+  addDiskMetrics(metrics.registry, () => held.useSync(diskSpaceAt));
   const { onHealth } = metrics;
   const shown = { replica, scrape: backups.extendScrape(scrape), isEtcdMember, onHealth };
   const pages = replicaPages(shown);

@@ -84,10 +84,14 @@ export class CertificateReloader implements CertificateLoader {
     this.#afterCheck = run;
   }
 
+  /** The versions in use of all files. */
+  contents(): readonly { readonly path: string; readonly text: string }[] {
+    return this.#watched.flatMap((watched) => watched.contents());
+  }
+
   /** The versions in use of the files in `directory`. */
   loadedFrom(directory: string): LoadedFiles {
-    const files = this.#watched
-      .flatMap((watched) => watched.contents())
+    const files = this.contents()
       .filter(({ path }) => dirname(path) === directory)
       .map(({ path, text }) => ({ name: basename(path), sha256: digestOf(text) }));
     return { files };

@@ -63,6 +63,7 @@ const WIRING: readonly string[] = [
   'setup/settings/',
   'setup/data-dir/',
   'setup/pki/',
+  'setup/monitoring/',
   'setup/machines/',
   'setup/kubeconfig/',
   'setup/connect/',

@@ -2,6 +2,18 @@
 import { statfsSync, type StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 
+/** The space of a file system. Without a size, `freeBytes` is infinite. */
+export interface DiskSpace {
+  readonly freeBytes: number;
+  readonly sizeBytes: number;
+}
+
+/** The space of a path's file system. */
+export function diskSpaceAt(path: string): DiskSpace {
+  const stats = statfsSync(path);
+  return { freeBytes: freeBytesOf(stats), sizeBytes: stats.blocks * blockBytesOf(stats) };
+}
+
 /** The free bytes on a path's file system. Infinity for one without a size, such as ramfs. */
 export function freeBytesAt(path: string): number {
   return freeBytesOf(statfsSync(path));
@@ -12,8 +24,12 @@ export async function freeBytesElsewhere(path: string): Promise<number> {
   return freeBytesOf(await statfs(path));
 }
 
+function freeBytesOf(stats: StatsFs): number {
+  if (stats.blocks === 0 && stats.bavail === 0) return Infinity;
+  return stats.bavail * blockBytesOf(stats);
+}
+
 /** Blocks are counted in `frsize`, where that is reported. On virtiofs, `bsize` is larger. */
-function freeBytesOf({ blocks, bavail, frsize, bsize }: StatsFs): number {
-  if (blocks === 0 && bavail === 0) return Infinity;
-  return bavail * (frsize > 0 ? frsize : bsize);
+function blockBytesOf({ frsize, bsize }: StatsFs): number {
+  return frsize > 0 ? frsize : bsize;
 }
