@@ -174,6 +174,7 @@ module.exports = tseslint.config(
       'base/files/**',
       'base/node/disk/{directory-lock,disk-worker,file-lock,free-bytes,held-directory,keep-owner}.ts',
       '{setup/data-dir,runtime/library/store/shared}/**',
+      'setup/monitoring/folder.ts',
       '{setup/connect/up-file,supervisor/{up-members,children/child-process}}.ts',
       'store/engine/level/verification/unverified-links.ts',
       // The kernel's files, and keelson's own installation.

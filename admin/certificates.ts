@@ -13,6 +13,7 @@ import {
 } from '../setup/data-dir/data-directory';
 import { replaceKubeconfigCredentials } from '../setup/data-dir/kubeconfig';
 import { checkAuthorities, issueCredentials } from '../setup/machines/admin-directory';
+import { writeScrapeCredentials } from '../setup/monitoring/folder';
 import type { IssuerOptions } from '../setup/pki/issuer';
 import { ensureCertificates, pkiPaths, readPem } from '../setup/pki/pki';
 import { ensureSigningKey } from '../setup/pki/service-account-keys';
@@ -71,6 +72,7 @@ export async function updateCredentials(
     certificate: readPem(admin.certificate),
     key: readPem(admin.key),
   });
+  writeScrapeCredentials(paths);
   return issued;
 }
 

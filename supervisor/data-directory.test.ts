@@ -112,7 +112,7 @@ t.test('no file gets its name before it is on the disk (power cut)', async (t) =
   const options = { directory: paths.pki, cluster: made, apiNames: [], nowMs: Date.now() };
   await ensureCertificates(options);
   ensureSigningKey(pkiPaths(paths.pki).serviceAccounts);
-  t.equal(named.size, 1 + 2 * 8 + 2);
+  t.equal(named.size, 1 + 2 * 9 + 2);
   t.same(
     [...named].filter(([, isSynced]) => !isSynced),
     [],
@@ -137,7 +137,7 @@ t.test('certificates are made once, kept while good, made again when not', async
   const dayMs = 24 * 60 * 60 * 1000;
   const ensure = (apiNames: readonly string[], atMs = nowMs): Promise<readonly string[]> =>
     ensureCertificates({ directory: paths.pki, cluster: made, apiNames, nowMs: atMs });
-  t.equal((await ensure([])).length, 3 + 3 + 4);
+  t.equal((await ensure([])).length, 3 + 3 + 5);
   t.same(await ensure([]), [], 'a second run makes nothing');
   const pki = pkiPaths(paths.pki);
   for (const pair of [pki.storeAuthority, pki.apiAuthority, pki.admin, pki.member('replica-1')]) {
@@ -153,11 +153,11 @@ t.test('certificates are made once, kept while good, made again when not', async
   t.equal((await ensure(['example.com'], nowMs + 200 * dayMs)).length, 0);
   t.equal(
     (await ensure(['example.com'], nowMs + 300 * dayMs)).length,
-    7,
+    8,
     'renewed before they end',
   );
   const before = new X509Certificate(readFileSync(pki.storeAuthority.certificate));
-  t.equal((await ensure(['example.com'], nowMs + 3400 * dayMs)).length, 10, 'authorities too');
+  t.equal((await ensure(['example.com'], nowMs + 3400 * dayMs)).length, 11, 'authorities too');
   const after = new X509Certificate(readFileSync(pki.storeAuthority.certificate));
   t.ok(before.publicKey.equals(after.publicKey), 'an authority keeps its key');
   writeFileSync(pki.admin.key, 'damaged');

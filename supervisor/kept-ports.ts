@@ -14,10 +14,12 @@ import {
   updateClusterFile,
   type DataPaths,
 } from '../setup/data-dir/data-directory';
+import type { ScrapeTarget } from '../setup/monitoring/folder';
 import {
   apiPorts,
   apiServerNames,
   LOOPBACK,
+  reachable,
   type ClusterOptions,
 } from '../setup/settings/cluster-options';
 import { lockPort, releaseAll } from './replica-ports';
@@ -72,6 +74,18 @@ export class KeptPorts implements DirectoryLock {
 
   metrics(replica: string): string {
     return formatAddress(this.#at(metricsName(replica)));
+  }
+
+  /** The API servers, and those of these replicas that have their port, whether they run or not. */
+  scrapeTargets(replicas: readonly { readonly name: string }[]): readonly ScrapeTarget[] {
+    const ofReplicas = replicas
+      .filter(({ name }) => this.#reserved.has(metricsName(name)))
+      .map(({ name }) => ({ name, role: 'replica', address: this.metrics(name) }) as const);
+    const ofApiServers = apiServerNames(this.#options).map((name) => {
+      const address = formatAddress(reachable(this.apiServer(name)) as HostPort);
+      return { name, role: 'apiserver', address } as const;
+    });
+    return [...ofReplicas, ...ofApiServers];
   }
 
   release(): Promise<void> {

@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { assert } from '../base/assert';
 import { ConnectionLimit, RealClock } from '../base/node';
 import { builtPath } from '../base/node/package-info';
-import type { Cancel, Clock } from '../base/ports/clock';
+import type { Clock } from '../base/ports/clock';
 import type { DirectoryLock } from '../base/ports/disk';
 import { auditWarning } from '../runtime/apiserver/audit-options';
 import { planBackups, type BackupPlan } from '../backup/schedule/backup-plan';
@@ -25,6 +25,7 @@ import {
 import { ensureGitIgnore } from '../setup/data-dir/git-ignore';
 import { withWholePaths, type EtcdServers } from '../setup/settings/etcd-servers';
 import { checkKubeconfigPath } from '../setup/data-dir/kubeconfig';
+import { MonitoringFolderWriter } from '../setup/monitoring/folder-writer';
 import { ensureCertificates, pkiPaths } from '../setup/pki/pki';
 import { ensureSigningKey } from '../setup/pki/service-account-keys';
 import type { StartResult, SupervisedChild } from './children/supervised-child';
@@ -32,6 +33,7 @@ import { Supervisor } from './children/supervisor';
 import { writeAdminKubeconfig, type ClusterAccess } from './admin-kubeconfig';
 import type { Cluster, ClusterHost, ClusterInfo, RunningCluster } from './cluster';
 import { awaitProcesses } from './await-processes';
+import { watchCertificates } from './certificate-renewal';
 import { rejectRejectedMajority } from './lost-replicas';
 import { KeptPorts } from './kept-ports';
 import { openFrontPort, type FrontPort } from './front-port';
@@ -59,7 +61,6 @@ import { UpMembers } from './up-members';
 
 const API_GRACE_MS = 12_000;
 const REPLICA_GRACE_MS = 10_000;
-const RENEWAL_CHECK_MS = 12 * 60 * 60 * 1000;
 const SLOW_START_MS = 10_000;
 
 /** Starts a cluster and waits until it is ready. On failure, nothing is left running. */
@@ -119,13 +120,13 @@ class SupervisedCluster implements Cluster {
   readonly #etcd: EtcdServers | undefined;
   readonly #kubeconfig: string;
   readonly #upFile: UpFileWriter;
+  readonly #monitoring: MonitoringFolderWriter;
   readonly #supervisor: Supervisor;
   readonly #ports: KeptPorts;
   readonly #stop = new AbortController();
   #members: UpMembers | undefined;
   #front: FrontPort | undefined;
   #backups: RunningBackups | undefined;
-  #cancelRenewal: Cancel | undefined;
   /** The locks on the cluster's identity and its ports. */
   readonly #locks: DirectoryLock[] = [];
   #closing: Promise<void> | undefined;
@@ -147,6 +148,7 @@ class SupervisedCluster implements Cluster {
       options.kubeconfig === undefined ? paths.kubeconfig : resolve(options.kubeconfig);
     this.#ports = new KeptPorts(paths, options, this.#log);
     this.#upFile = new UpFileWriter(paths.up);
+    this.#monitoring = new MonitoringFolderWriter(paths, this.#log);
     this.#supervisor = new Supervisor({
       ...host,
       clock: this.#clock,
@@ -299,6 +301,7 @@ class SupervisedCluster implements Cluster {
   }
 
   #noteChange(): void {
+    this.#monitoring.update(this.#cluster, this.#ports.scrapeTargets(this.members));
     this.#members?.noteStarted((name) => this.#supervisor.isReady(name));
     this.#upFile.write({
       pid: process.pid,
@@ -321,22 +324,18 @@ class SupervisedCluster implements Cluster {
     return made.length > 0;
   }
 
-  /** Certificates are renewed while the cluster runs: its processes reload them. */
   #watchCertificates(renewKubeconfig: () => void): void {
-    if (this.#isStopping()) return;
-    this.#cancelRenewal = this.#clock.after(RENEWAL_CHECK_MS, () => {
-      void this.#renewCertificates(renewKubeconfig)
-        .catch((error: unknown) => this.#log(`certificate renewal failed: ${String(error)}`))
-        .then(() => this.#watchCertificates(renewKubeconfig));
+    watchCertificates({
+      clock: this.#clock,
+      signal: this.#stop.signal,
+      log: this.#log,
+      issue: () => this.#ensureCertificates(),
+      publish: (isNew) => {
+        if (isNew) this.#supervisor.renewCertificates();
+        renewKubeconfig();
+        if (!this.#isStopping()) this.#changed();
+      },
     });
-  }
-
-  async #renewCertificates(renewKubeconfig: () => void): Promise<void> {
-    const isNew = await this.#ensureCertificates();
-    if (isNew) this.#supervisor.renewCertificates();
-    // Also if nothing is new: it may have failed the last time.
-    renewKubeconfig();
-    if (isNew) this.#log('certificates were renewed');
   }
 
   async #openFront(): Promise<void> {
@@ -387,7 +386,6 @@ class SupervisedCluster implements Cluster {
   /** API servers first: while they finish what they do, the store still answers. */
   async #stopAll(): Promise<void> {
     this.#stop.abort();
-    this.#cancelRenewal?.();
     for (const wake of this.#waiters.splice(0)) wake();
     this.#members?.stop();
     this.#front?.close();

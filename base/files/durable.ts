@@ -74,11 +74,17 @@ export async function replaceFile<T>(
   }
 }
 
-/** See {@link replaceFile}. */
-export function replaceFileSync(path: string, temporary: string, text: string | Uint8Array): void {
+/** See {@link replaceFile}. Another `mode` than the default applies whatever the umask is. */
+export function replaceFileSync(
+  path: string,
+  temporary: string,
+  text: string | Uint8Array,
+  mode = FILE_MODE,
+): void {
   try {
     const fd = fs.openSync(temporary, 'w', FILE_MODE);
     try {
+      if (mode !== FILE_MODE) fs.fchmodSync(fd, mode);
       fs.writeFileSync(fd, text);
       fs.fsyncSync(fd);
     } finally {

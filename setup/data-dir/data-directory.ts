@@ -3,6 +3,7 @@
  *
  *   cluster.json       who the members are; keelson member changes it, keelson up follows it
  *   keelson-settings.json   the flags that it remembers
+ *   keelson-monitoring/     what Prometheus needs
  *   pki/               authorities, certificates and keys (0600)
  *   kubeconfig         for kubectl
  *   up.json            what runs now; only while `keelson up` runs
@@ -86,6 +87,7 @@ export interface DataPaths {
   readonly kubeconfig: string;
   readonly up: string;
   readonly logs: string;
+  readonly monitoring: string;
   member(name: string): string;
   /** Where the data of a member is kept once it was removed. */
   removed(member: Pick<ClusterMember, 'name' | 'memberId'>): string;
@@ -101,6 +103,7 @@ export function dataPaths(directory: string): DataPaths {
     kubeconfig: join(root, 'kubeconfig'),
     up: join(root, 'up.json'),
     logs: join(root, 'logs'),
+    monitoring: join(root, 'keelson-monitoring'),
     member: (name) => join(root, name),
     removed: ({ name, memberId }) => join(root, `removed-${name}-${memberId}`),
   };
@@ -108,7 +111,7 @@ export function dataPaths(directory: string): DataPaths {
 
 /** Throws for a name that a file in the data directory, or an API server, already has. */
 export function checkMemberName(name: string): void {
-  if (!/^(pki|logs|kubeconfig|lock|apiserver-\d+)$/.test(name)) return;
+  if (!/^(pki|logs|kubeconfig|lock|keelson-monitoring|apiserver-\d+)$/.test(name)) return;
   throw new CommandError(`Member name ${name} is reserved: choose another.`);
 }
 

@@ -3,7 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { writePrivateFile, type ClusterFile, type DataPaths } from './data-directory';
 
-const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up|keelson-settings)\.json.*)$/;
+const OWN_ENTRY =
+  /^(pki|logs|lock|kubeconfig|keelson-monitoring|removed-.+|(cluster|up|keelson-settings)\.json.*)$/;
 const LEFTOVER = /\.keelson-\d+\.tmp$|^\.keelson-unfinished$/;
 
 /** What is hidden beside a user's files, with the members that may be added later. */

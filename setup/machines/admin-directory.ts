@@ -3,6 +3,7 @@
  *
  *   cluster.json, kubeconfig
  *   pki/             CA keys, and the administrator's certificates
+ *   keelson-monitoring/
  *   bundles/NAME/    the data directory of one machine: cluster.json, pki/, keelson.service
  *
  * A bundle has only the private keys that its two processes use. Without a CA key, a machine can
@@ -25,11 +26,17 @@ import {
   type DataPaths,
 } from '../data-dir/data-directory';
 import { writeKubeconfig } from '../data-dir/kubeconfig';
+import {
+  readShippedFiles,
+  writeMonitoringFiles,
+  writeScrapeCredentials,
+  writeScrapeTargets,
+} from '../monitoring/folder';
 import { Issuer, type IssuerOptions } from '../pki/issuer';
 import { issueServerCertificates, loadAuthorities, pkiPaths, readPem } from '../pki/pki';
-import { ADMIN_PROFILE, storeClientProfile } from '../pki/profiles';
+import { ADMIN_PROFILE, MONITORING_PROFILE, storeClientProfile } from '../pki/profiles';
 import { ensureSigningKey } from '../pki/service-account-keys';
-import { apiAddressOf, hostOf } from './plan';
+import { apiAddressOf, hostOf, scrapeTargetsOf } from './plan';
 import { keepUnnamed } from './unnamed-certificates';
 
 const AUTHORITIES = ['storeAuthority', 'apiAuthority', 'frontProxyAuthority'] as const;
@@ -119,6 +126,7 @@ export async function issueCredentials(
   const issuer = new Issuer(options);
   const authorities = await loadAuthorities(issuer, pki, clusterId);
   await issuer.leaf(pki.admin, authorities.api, ADMIN_PROFILE);
+  await issuer.leaf(pki.monitoring, authorities.api, MONITORING_PROFILE);
   await issuer.leaf(pki.storeClient, authorities.store, storeClientProfile(clusterId));
   const pkiOf = ({ name }: ClusterMember): string =>
     dataPaths(bundleDirectory(paths.root, name)).pki;
@@ -133,12 +141,20 @@ export async function issueCredentials(
   }
   const issued = issuer.write();
   for (const member of members) copySharedFiles(paths.pki, pkiOf(member));
-  writeAdminKubeconfig(paths, cluster);
+  writeScrapeCredentials(paths);
+  writeAddresses(paths, cluster);
   return issued;
 }
 
+/** Updates the files that list the machines: the kubeconfig, and those for Prometheus. */
+export function writeAddresses(paths: DataPaths, cluster: ClusterFile): void {
+  writeAdminKubeconfig(paths, cluster);
+  writeMonitoringFiles(paths, readShippedFiles());
+  writeScrapeTargets(paths, cluster, cluster.members.flatMap(scrapeTargetsOf));
+}
+
 /** One context per machine, after that of the load balancer if there is one. */
-export function writeAdminKubeconfig(paths: DataPaths, { members, machines }: ClusterFile): void {
+function writeAdminKubeconfig(paths: DataPaths, { members, machines }: ClusterFile): void {
   const pki = pkiPaths(paths.pki);
   const contexts = members.map((member) => ({
     name: `keelson@${member.name}`,

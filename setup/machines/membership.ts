@@ -3,12 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '../../base/ports/logger';
 import type { MemberList } from '../../store';
 import { requireClusterFile, updateClusterFile, type DataPaths } from '../data-dir/data-directory';
-import {
-  createBundle,
-  issueCredentials,
-  moveBundle,
-  writeAdminKubeconfig,
-} from './admin-directory';
+import { createBundle, issueCredentials, moveBundle, writeAddresses } from './admin-directory';
 import { withMembers } from './plan';
 
 /** A change that the cluster has applied. */
@@ -29,7 +24,7 @@ export async function recordChange(
   if (cluster.bundleOf !== undefined) return;
   const member = cluster.members.find((each) => each.name === name);
   if (member === undefined) {
-    writeAdminKubeconfig(paths, cluster);
+    writeAddresses(paths, cluster);
   } else {
     if (kind === 'add') await createBundle(paths, cluster, { ...member, joins: true });
     if (kind === 'move') moveBundle(paths, member);

@@ -10,12 +10,15 @@ import {
   type ClusterMember,
   type MachineSettings,
 } from '../data-dir/data-directory';
+import type { ScrapeTarget } from '../monitoring/folder';
 import type { NamedMember } from '../settings/options';
 import { DEFAULT_API_PORT } from '../settings/settings';
 
 const MEMBERS_MAX = 9;
 /** With the prefix of {@link apiServerNameOf}, a name must fit in a DNS label. */
 const NAME_LENGTH_MAX = 53;
+/** From 2379 to 2381, which is usual for etcd's metrics. */
+const METRICS_PORT_OFFSET = 2;
 
 /** The flags that describe a new cluster on several machines. */
 export interface MachinesOptions extends Partial<MachineSettings> {
@@ -102,6 +105,16 @@ export function apiAddressOf({ address, apiPort = DEFAULT_API_PORT }: ClusterMem
 /** Unique in the cluster, since it identifies the server in the controllers' election. */
 export function apiServerNameOf({ name }: ClusterMember): string {
   return `apiserver-${name}`;
+}
+
+/** `serve` opens no port for metrics by default. This expects the one that the manual names. */
+export function scrapeTargetsOf(member: ClusterMember): readonly ScrapeTarget[] {
+  const { host, port } = hostPort(member.address);
+  const metrics = formatAddress({ host, port: port + METRICS_PORT_OFFSET });
+  return [
+    { name: member.name, role: 'replica', address: metrics },
+    { name: apiServerNameOf(member), role: 'apiserver', address: apiAddressOf(member) },
+  ];
 }
 
 /** A host name is not bound, because many systems resolve their own name to loopback. */

@@ -8,7 +8,8 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 
 t.test('a file expires with its first certificate that was not renewed', async (t) => {
   const request = (validDays: number) => ({ commonName: 'ca', nowMs: 100 * DAY_MS, validDays });
-  const [short, long] = [await createAuthority(request(1)), await createAuthority(request(5))];
+  const short = await createAuthority(request(1));
+  const long = await createAuthority(request(5));
   const renewed = await renewAuthority(short, request(3));
   const files = {
     '/etc/two/ca.crt': long.certificate + short.certificate,

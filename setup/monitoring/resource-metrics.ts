@@ -38,7 +38,7 @@ function labelOf({ path }: LoadedPem): string {
   return join(basename(dirname(path)), basename(path));
 }
 
-/** Infinite without a certificate. One that is beside its renewal, with the same key, is ignored. */
+/** Infinite without a certificate. One beside its renewal, with the same key, is ignored. */
 function firstEndMs(pem: string): number {
   const byKey = Map.groupBy(certificatesIn(pem), ({ publicKey }) =>
     publicKey.export({ type: 'spki', format: 'pem' }),

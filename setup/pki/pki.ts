@@ -18,6 +18,7 @@ import {
   ADMIN_PROFILE,
   FRONT_PROXY_PROFILE,
   memberProfile,
+  MONITORING_PROFILE,
   servingProfile,
   storeClientProfile,
 } from './profiles';
@@ -35,6 +36,7 @@ export interface PkiPaths {
   readonly storeClient: CertificatePaths;
   readonly apiServer: CertificatePaths;
   readonly admin: CertificatePaths;
+  readonly monitoring: CertificatePaths;
   readonly serviceAccounts: ServiceAccountKeyPaths;
   member(name: string): CertificatePaths;
 }
@@ -53,6 +55,7 @@ export function pkiPaths(directory: string): PkiPaths {
     storeClient: pair('store-client'),
     apiServer: pair('apiserver'),
     admin: pair('admin'),
+    monitoring: pair('monitoring'),
     serviceAccounts: {
       signingKey: join(directory, 'service-account.key'),
       publicKeys: join(directory, 'service-account.pub'),
@@ -80,6 +83,7 @@ export async function ensureCertificates(options: PkiOptions): Promise<readonly 
   await Promise.all([
     issueServerCertificates(issuer, authorities, options),
     issuer.leaf(paths.admin, authorities.api, ADMIN_PROFILE),
+    issuer.leaf(paths.monitoring, authorities.api, MONITORING_PROFILE),
   ]);
   return issuer.write();
 }

@@ -23,6 +23,11 @@ export const SERVICE_NAMES = [
 /** The user of the generated kubeconfig. */
 export const ADMIN_PROFILE: LeafProfile = userProfile('kubernetes-admin', ['system:masters']);
 
+/** Prometheus, which Kubernetes' role of that name lets read metrics and health checks. */
+export const MONITORING_PROFILE: LeafProfile = userProfile('system:keelson:monitoring', [
+  'system:monitoring',
+]);
+
 /** A user of the Kubernetes API. */
 export function userProfile(name: string, groups: readonly string[]): LeafProfile {
   return { ...clientProfile(name), organizations: groups };

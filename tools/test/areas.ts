@@ -120,6 +120,7 @@ export const ROWS: readonly Row[] = [
   ['tools/generate-reference/', 'docs'],
   ['tools/sbom/', 'docs'],
 
+  ['monitoring/', 'commands'],
   ['bin/', 'commands'],
   ['cli/commands/ui/', 'commands', 'testing', 'docs'],
   ['cli/', 'commands', 'etcd', 'docs'],

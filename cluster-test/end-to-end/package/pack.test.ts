@@ -62,6 +62,9 @@ t.test('the package has the command, the API tables and the licence, and no test
     'dist/cluster-test/fault-injection/harness/member-hook.js',
     'dist/testing/worker/entry.js',
     'dist/ui/index.html',
+    'monitoring/alerts.yaml',
+    'monitoring/dashboard.json',
+    'monitoring/prometheus.yaml',
     'LICENSE',
     'sbom.cdx.json',
   ]) {
