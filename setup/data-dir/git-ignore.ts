@@ -1,10 +1,9 @@
 /** Keeps a data directory, with its private keys, out of version control. */
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { writePrivateFile, type ClusterFile, type DataPaths } from './data-directory';
 
-const OWN_ENTRY =
-  /^(pki|logs|lock|kubeconfig|keelson-monitoring|removed-.+|(cluster|up|keelson-settings)\.json.*)$/;
+const OWN_ENTRY = /^(pki|logs|lock|kubeconfig|removed-.+|(cluster|up|keelson-settings)\.json.*)$/;
 const LEFTOVER = /\.keelson-\d+\.tmp$|^\.keelson-unfinished$/;
 
 /** What is hidden beside a user's files, with the members that may be added later. */
@@ -22,11 +21,14 @@ const PRIVATE_ENTRIES = [
 
 /** Writes `.gitignore`, unless there is one. It hides no file of a user (`--data-dir .`). */
 export function ensureGitIgnore(
-  { root }: DataPaths,
+  { root, monitoring }: DataPaths,
   { members }: Pick<ClusterFile, 'members'>,
 ): void {
   const isOwn = (entry: string): boolean =>
-    OWN_ENTRY.test(entry) || LEFTOVER.test(entry) || members.some(({ name }) => name === entry);
+    OWN_ENTRY.test(entry) ||
+    entry === basename(monitoring) ||
+    LEFTOVER.test(entry) ||
+    members.some(({ name }) => name === entry);
   const entries = readdirSync(root);
   if (entries.includes('.gitignore')) return;
   const named = [...PRIVATE_ENTRIES, ...members.map(({ name }) => name)];

@@ -1,4 +1,4 @@
-/** `npm run docs`: writes docs/reference/ from the exported types and the commands. */
+/** `npm run docs`: writes docs/reference/ from the exported types, the commands and the metrics. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../base/node/package-info';

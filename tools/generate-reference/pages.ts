@@ -6,6 +6,7 @@ import { DATA_DIR_VARIABLE } from '../../setup/settings/cluster-settings';
 import { actionsPage } from './actions';
 import { apiPages } from './api';
 import { commandsPage } from './commands';
+import { declaredMetrics, metricsPage } from './metrics';
 
 /** From the package's root. */
 export const REFERENCE_FOLDER = 'docs/reference';
@@ -18,7 +19,11 @@ export async function generatePages(): Promise<Pages> {
   // It would replace the default of --data-dir.
   Reflect.deleteProperty(process.env, DATA_DIR_VARIABLE);
   const program = buildProgram();
-  const pages = { 'commands.md': commandsPage(program), 'actions.md': actionsPage(program) };
+  const pages = {
+    'commands.md': commandsPage(program),
+    'actions.md': actionsPage(program),
+    'metrics.md': metricsPage(await declaredMetrics()),
+  };
   return new Map(Object.entries({ ...pages, ...(await apiPages()) }));
 }
 

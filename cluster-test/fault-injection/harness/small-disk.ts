@@ -38,11 +38,11 @@ export function smallDiskObstacle(): string | undefined {
 }
 
 /** Puts a directory on a small disk of its own. */
-export function moveToSmallDisk(directory: string): void {
+export function moveToSmallDisk(directory: string, roomBytes = ROOM_BYTES): void {
   const aside = `${directory}.aside`;
   renameSync(directory, aside);
   mkdirSync(directory, { mode: 0o700 });
-  mount(directory, ROOM_BYTES + bytesIn(aside));
+  mount(directory, roomBytes + bytesIn(aside));
   cpSync(aside, directory, { recursive: true });
   rmSync(aside, { recursive: true });
 }
