@@ -1,16 +1,17 @@
 /** Finds import cycles between files and between top-level folders. */
+import { DepGraph, DepGraphCycleError } from 'dependency-graph';
 import { topFolderOf } from './layers';
 import type { SourceFile } from './source-tree';
 
-/** For each node, its successors, each with the location of an import that makes the edge. */
-type Graph = Map<string, Map<string, string>>;
+/** A node's data has the location of an import for each of its successors. */
+type Graph = DepGraph<Map<string, string>>;
 
-/** Cycles of files, each as the list of imports that form it. */
+/** The first cycle of files, if any, as the list of imports that form it. */
 export function fileCycles(sources: readonly SourceFile[]): string[] {
   return cyclesOf(graphOf(sources, (path) => path));
 }
 
-/** Cycles of top-level folders. Any test may use the simulator and harnesses of cluster-test/. */
+/** The first cycle of top-level folders. Any test may use the harnesses of cluster-test/. */
 export function folderCycles(sources: readonly SourceFile[]): string[] {
   const counted = sources.map((file) => ({
     ...file,
@@ -22,31 +23,29 @@ export function folderCycles(sources: readonly SourceFile[]): string[] {
 }
 
 function graphOf(sources: readonly SourceFile[], nodeOf: (path: string) => string): Graph {
-  const graph: Graph = new Map();
+  const graph: Graph = new DepGraph();
+  for (const { path } of sources) graph.addNode(nodeOf(path), new Map());
   for (const { path, imports } of sources) {
-    const edges = graph.get(nodeOf(path)) ?? new Map<string, string>();
-    graph.set(nodeOf(path), edges);
-    for (const { target, line } of imports) {
-      if (target === undefined || nodeOf(target) === nodeOf(path)) continue;
-      edges.set(nodeOf(target), `${path}:${line}`);
+    for (const { target = path, line } of imports) {
+      const from = nodeOf(path);
+      const to = nodeOf(target);
+      if (from === to || !graph.hasNode(to)) continue;
+      graph.addDependency(from, to);
+      graph.getNodeData(from).set(to, `${path}:${line}`);
     }
   }
   return graph;
 }
 
 function cyclesOf(graph: Graph): string[] {
-  const cycles: string[] = [];
-  const done = new Set<string>();
-  const visit = (node: string, trail: readonly { node: string; at: string }[]): void => {
-    if (done.has(node)) return;
-    const start = trail.findIndex((step) => step.node === node);
-    if (start >= 0) {
-      cycles.push([...trail.slice(start).map(({ at }) => at), node].join(' -> '));
-      return;
-    }
-    for (const [next, at] of graph.get(node) ?? []) visit(next, [...trail, { node, at }]);
-    done.add(node);
-  };
-  for (const node of graph.keys()) visit(node, []);
-  return cycles;
+  try {
+    graph.overallOrder();
+    return [];
+  } catch (error) {
+    if (!(error instanceof DepGraphCycleError)) throw error;
+    // The path may begin with nodes that only lead to the cycle.
+    const nodes = error.cyclePath.slice(error.cyclePath.indexOf(error.cyclePath.at(-1) ?? ''));
+    const steps = nodes.map((node, at) => graph.getNodeData(node).get(nodes[at + 1] ?? '') ?? node);
+    return [steps.join(' -> ')];
+  }
 }

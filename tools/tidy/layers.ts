@@ -216,6 +216,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/^htmlparser2$/, /^base\/bundled\/html-tokenizer\.ts$/],
   [/^jose$/, /^base\/bundled\/jose\.ts$/],
   [/^(croner|csv-parse|heap-js|lru-cache|prom-client|re2js|sorted-btree)/, /^base\/bundled\//],
+  [/^(p-map|string-width|which)$/, /^base\/bundled\//],
   [/^js-yaml$/, /^base\/bundled\/js-yaml\.ts$|^ui\/model\/object-yaml\.ts$/],
   [/\/bundled\/js-yaml$/, /^apiserver\/machinery\/yaml\//],
   [/^(preact|uplot)/, /^ui\/page\//],

@@ -1,5 +1,5 @@
 /** The project's own sources as data: imports, exports, comments, for the tidy test. */
-import { readFileSync, readdirSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import * as ts from 'typescript';
 
@@ -45,9 +45,9 @@ export const CODE_FOLDERS = [
 
 /** The path of every TypeScript file of the project. */
 export function sourcePaths(root: string): readonly string[] {
-  const paths: string[] = [];
-  for (const folder of CODE_FOLDERS) collect(root, folder, paths);
-  return paths;
+  const patterns = CODE_FOLDERS.map((folder) => `${folder}/**/*.{ts,tsx}`);
+  const paths = globSync(patterns, { cwd: root, exclude: ['**/generated'] });
+  return paths.map((path) => path.replaceAll('\\', '/')).sort();
 }
 
 /** Reads and parses every TypeScript file of the project. */
@@ -76,21 +76,10 @@ export function isTestPath(path: string): boolean {
   );
 }
 
-function collect(root: string, folder: string, paths: string[]): void {
-  let entries;
-  try {
-    entries = readdirSync(join(root, folder), { withFileTypes: true });
-  } catch {
-    return; // A folder of the layout that has no code yet.
-  }
-  for (const entry of entries) {
-    const path = `${folder}/${entry.name}`;
-    if (entry.name === 'generated') continue;
-    if (entry.isDirectory()) collect(root, path, paths);
-    else if (/\.tsx?$/.test(entry.name)) paths.push(path);
-  }
-}
-
+/**
+ * Uses the trees that other rules need anyway. dependency-cruiser would parse every file again and
+ * names no lines, and TypeScript's `preProcessFile` misses `export * as`.
+ */
 function importsOf(ast: ts.SourceFile, path: string, known: Set<string>): readonly ImportOf[] {
   const found: ImportOf[] = [];
   const add = (node: ts.Node, specifier: string): void => {

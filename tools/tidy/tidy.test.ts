@@ -120,6 +120,7 @@ t.test('a folder cycle is found through lazy requires, type imports and tests', 
   const cycles = (files: Record<string, string>) =>
     folderCycles(Object.entries(files).map(([path, text]) => parseSource(path, text, new Set())));
   const ring = {
+    'outside/x.ts': "import '../a/y';",
     'a/x.ts': "const load = () => require('../b/y');",
     'b/x.ts': "import type { Y } from '../c/y';",
     'c/x.test.ts': "import '../a/y';",
