@@ -152,7 +152,10 @@ t.test('an object has the names that it has for `keelson history`', async (t) =>
   const s = await open(t);
   const find = async (line: string, flags: Partial<UndeleteFlags> = {}): Promise<string> => {
     const all = { dataDir: '', etcdPrefix: '/registry', show: 1, ...flags };
-    const { range, namespace, crd } = await readTarget(line.split(' '), all)(s.kv);
+    const { range, namespace, crd } = await readTarget(
+      line.split(' '),
+      all,
+    )({ pastKv: s.kv, say: (text) => s.lines.push(text) });
     return (namespace ?? crd) === undefined ? fromUtf8(range.start) : `all of ${namespace ?? crd}`;
   };
   t.equal(await find('cm/a'), 'cm/a', 'a store without Kubernetes has only keys');
@@ -188,6 +191,7 @@ t.test('an object has the names that it has for `keelson history`', async (t) =>
   ] as const) {
     t.equal(await find(line, flags), wanted, line);
   }
+  t.equal(s.lines[0], 'cm/a has the key /registry/configmaps/default/a.');
   await t.rejects(find('web'), /Several .*\n {2}services\/web -n lab\n {2}services\/web -n shop$/);
   await t.rejects(find('web', { namespace: 'none' }), /^No deleted object .* "web"/);
   await t.rejects(find('gadget/a'), /^No deletion of such a key .* No resource is named "gadget"/);

@@ -1,14 +1,14 @@
 /** Reads the arguments of `keelson undelete`: a key, a prefix, or a Kubernetes name. */
 import { posix } from 'node:path';
-import type { PastKv } from '../../../admin/undelete/history';
 import type { Scope } from '../../../admin/undelete/kubernetes';
 import { findKey, mayMeanObject, scopeOfObject } from '../../../admin/undelete/object-names';
 import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
+import { escapeControls } from '../../../base/encoding/escape-controls';
 import { CommandError } from '../../../base/failure';
-import type { UndeleteFlags } from './parts';
+import type { Parts, UndeleteFlags } from './parts';
 
-/** Finds the scope in a store. */
-type FindScope = (kv: PastKv) => Promise<Scope>;
+/** Finds the scope in a store, and says which key a name stands for. */
+type FindScope = (parts: Pick<Parts, 'pastKv' | 'say'>) => Promise<Scope>;
 
 /**
  * Throws for arguments that no store could resolve. Two words, or one beside `--namespace`, name an
@@ -26,10 +26,13 @@ export function readTarget(words: readonly string[], flags: UndeleteFlags): Find
   if (!isName) return () => Promise.resolve(scope);
   const [name = '', kind] = parts.toReversed();
   const mayBeKey = words.length === 1 && namespace === undefined;
-  return async (kv) => {
+  return async ({ pastKv: kv, say }) => {
     if (mayBeKey && !(await mayMeanObject(kv, scope))) return scope;
     const key = await findKey(kv, scope, { kind, name, namespace });
-    if (key !== undefined) return scopeOfObject(scope, key);
+    if (key !== undefined) {
+      say(escapeControls(`${words.join(' ')} has the key ${key}.`));
+      return scopeOfObject(scope, key);
+    }
     // Only the backup may have the key.
     if (mayBeKey && flags.backup !== undefined) return scope;
     const noKey = mayBeKey ? 'No deletion of such a key was found. ' : '';

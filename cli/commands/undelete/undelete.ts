@@ -34,7 +34,7 @@ export async function runUndelete(words: readonly string[], flags: UndeleteFlags
       warn: printError,
       confirm: flags.json !== true && process.stdin.isTTY ? ask : undefined,
     };
-    const report = await findScope(parts.pastKv)
+    const report = await findScope(parts)
       .then((scope) => undelete(scope, flags, parts))
       .finally(retained.close);
     if (flags.json === true) printJson(report);
