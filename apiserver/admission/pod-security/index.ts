@@ -4,7 +4,6 @@ export { podSecurityOf, UNCONFIGURED, type PodSecurityConfiguration } from './co
 export {
   ignoredLabelsText,
   isStricter,
-  LEVELS,
   policyOf,
   standardName,
   type Level,
