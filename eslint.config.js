@@ -137,7 +137,7 @@ module.exports = tseslint.config(
       'base/node/{compiled-code,disk/{directory-lock,file-lock,spill-file}}.ts',
       'cli/commands/{explore/explore,up/detach}.ts',
       'runtime/library/store/shared/{deadline-file,lock-owners,shared-directory}.ts',
-      '{runtime/apiserver/audit-file,setup/connect/up-file,supervisor/children/child-process}.ts',
+      '{base/node/log/audit-file,setup/connect/up-file,supervisor/children/child-process}.ts',
     ],
     rules: {
       'no-restricted-imports': [
@@ -166,7 +166,11 @@ module.exports = tseslint.config(
   },
   {
     // Backups, certificates and logs may lie on a volume that hangs, and must not freeze a member.
-    files: ['{apiserver,backup,base,raft,runtime,setup,store,supervisor,workloads}/**'],
+    files: [
+      '{apiserver,backup,base,raft,runtime,setup,store,supervisor,workloads}/**',
+      'testing/memory/**',
+      'ui/server/**',
+    ],
     ignores: [
       '**/*.test.ts',
       '**/test-support{.ts,/**}',
@@ -188,9 +192,10 @@ module.exports = tseslint.config(
       'runtime/etcd/member/{certificates,new-cluster,peer-access}.ts',
       'runtime/library/{raft/{options,raft-directory},store/member/{open-member,plan}}.ts',
       'runtime/{malloc-tuning,replica/reused-bundle}.ts',
+      'testing/memory/memory-cluster.ts',
       // Commands, whose process has no member. An embedded member saves its own snapshots.
       'backup/{offline,restore}/**',
-      'backup/read/{backup-{identity,kind,versions},gzipped-backup,indexed-backup}.ts',
+      'backup/read/{backup-{identity,kind,versions},gzipped-backup,indexed-backup,ordered-backups}.ts',
       'backup/save/!(library-snapshot|snapshot-target).ts',
       'backup/etcd/{convert,etcd-file-check,takeover}.ts',
       'base/node/disk/spill-file.ts',

@@ -17,7 +17,7 @@ import { pkiPaths, readPem } from '../setup/pki/pki';
 import { startReplica } from '../runtime/replica/start-replica';
 import { openStore } from '../runtime/store-entry';
 import { startApiServer } from '../runtime/apiserver/start-apiserver';
-import { storeLedger } from '../runtime/apiserver/token-ledger';
+import { storeLedger } from '../apiserver/auth/token-ledger';
 
 const warnings: unknown[] = [];
 const logger = { ...nullLogger, warn: (...line: unknown[]) => void warnings.push(line) };

@@ -15,7 +15,7 @@ import {
   systemRandom,
 } from '../base/node';
 import { explainDenial } from '../base/node/disk/denial';
-import { throttleWarnings } from '../runtime/apiserver/throttled-logger';
+import { throttleWarnings } from '../base/node/log/throttled-logger';
 import { ownDirectory } from '../setup/data-dir/own-directories';
 import type { LogOptions } from '../setup/settings/options';
 import type { RunningService, ServiceContext } from '../runtime/service';

@@ -32,7 +32,7 @@ import { pkiPaths } from '../setup/pki/pki';
 import { openAuditLog } from '../runtime/apiserver/audit-log';
 import { openEncryption } from '../runtime/apiserver/encryption-file';
 import { frontProxyDefaults, openFrontProxy } from '../runtime/apiserver/front-proxy';
-import { throttleWarnings } from '../runtime/apiserver/throttled-logger';
+import { throttleWarnings } from '../base/node/log/throttled-logger';
 
 // The files of an API server: the audit log with its policy, the keys of encryption at rest.
 

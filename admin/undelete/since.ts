@@ -12,7 +12,7 @@ import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
 import type { BackupVersions } from '../../backup/read/backup-versions';
 import { BackupPast, spanOf } from './backup';
-import { listBackups, type Head, type OpenBackup } from './backup-directory';
+import { listBackups, type Head, type OpenBackup } from '../../backup/read/ordered-backups';
 import type { Termination } from './deletions';
 import { kinshipOf, type Kinship, type Relative } from './kinship';
 import { isTerminating, type Scope } from './kubernetes';

@@ -15,7 +15,7 @@ import type { CertificateLoader } from '../../setup/pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { openStoreAccess } from '../../setup/connect/store-access';
 import { etcdMembers, replicaMembers } from './store-members';
-import { storeLedger } from './token-ledger';
+import { storeLedger } from '../../apiserver/auth/token-ledger';
 
 /** An API server's open connection to its storage. */
 export interface ApiStorage {

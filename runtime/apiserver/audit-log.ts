@@ -13,8 +13,9 @@ import { escapeControls } from '../../base/encoding/escape-controls';
 import { CommandError } from '../../base/failure';
 import { droppedLine, LineWriter } from '../../base/node';
 import type { ApiFileOptions } from '../../setup/settings/options';
+import { DEFAULT_AUDIT_LOG_MAXSIZE } from '../../setup/settings/settings';
 import type { ServiceContext } from '../service';
-import { AuditFile, openAuditPath } from './audit-file';
+import { AuditFile, openAuditPath } from '../../base/node/log/audit-file';
 import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
 import { readBuiltinResources } from './builtin-resources';
 import { loadConfigFile } from '../../setup/settings/config-file';
@@ -65,7 +66,11 @@ function openWriter(
   if (path === AUDIT_TO_STDOUT) return streamWriter(1);
   const { fd, stats } = openAuditPath(path);
   if (!stats.isFile()) return streamWriter(fd);
-  const file = new AuditFile(path, { fd, stats }, options, context);
+  const rotation = {
+    bytesMax: (options.auditLogMaxsize ?? DEFAULT_AUDIT_LOG_MAXSIZE) * 1024 * 1024,
+    backupsMax: options.auditLogMaxbackup ?? 0,
+  };
+  const file = new AuditFile(path, { fd, stats }, rotation, context);
   // `append` never rejects.
   return new LineWriter({ ...QUEUE, sink: (lines, done) => void file.append(lines).then(done) });
 }

@@ -22,7 +22,7 @@ import type { ServiceContext } from '../service';
 import { SERVICE_ACCOUNT_SETTINGS } from '../../setup/settings/settings';
 import { followConfigFile, loadConfigFile } from '../../setup/settings/config-file';
 import { oidcIssuerOf } from './oidc-flags';
-import { followWebhookTarget, loadWebhookTarget } from './webhook-kubeconfig';
+import { followWebhookTarget, loadWebhookTarget } from '../../setup/kubeconfig/webhook-kubeconfig';
 
 interface Options extends Partial<AccessOptions> {
   readonly serviceAccountIssuer?: string;

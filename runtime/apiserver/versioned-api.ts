@@ -13,7 +13,7 @@ import {
 import type { ApiHandler } from '../../apiserver/machinery/api-handler';
 import { Condition } from '../../base/async/condition';
 import { checkVersion } from './check-options';
-import { readVersion, recordVersion, type VersionedStore } from './stored-version';
+import { readVersion, recordVersion, type VersionedStore } from '../../apiserver/stored-version';
 
 /** Clients cache these answers, so they should not get those of another version. */
 const VERSIONED_PATH = /^\/(version|apis?|openapi)(\/|$)/;

@@ -1,7 +1,7 @@
 /** The servers of the worker thread. */
 import type { JsonObject } from '../../apiserver/machinery/object';
 import { RealClock, StderrLogger, systemRandom, type CertifiedKey } from '../../base/node';
-import { throttleWarnings, type ThrottledLogger } from '../../runtime/apiserver/throttled-logger';
+import { throttleWarnings, type ThrottledLogger } from '../../base/node/log/throttled-logger';
 import { withLocalWebhooks } from '../manifests/local-webhooks';
 import { readManifests } from '../manifests/read-manifests';
 import { createMemoryPki, issueUserCertificate } from '../../setup/pki/memory-credentials';

@@ -22,6 +22,7 @@ const FOLDERS = [
   'store',
   'supervisor',
   'testing',
+  'ui/server',
   'workloads',
 ];
 const NOT_PRODUCT = [

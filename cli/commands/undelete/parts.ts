@@ -1,7 +1,7 @@
 /** The flags of `keelson undelete`, and what it runs on. */
 import type { Clock } from '../../../base/ports/clock';
 import type { StoreOptions } from '../../../setup/settings/options';
-import type { OpenBackup } from '../../../admin/undelete/backup-directory';
+import type { OpenBackup } from '../../../backup/read/ordered-backups';
 import type { PastKv } from '../../../admin/undelete/history';
 import type { KnownDelete } from '../../../admin/undelete/large-deletes';
 import type { Span } from '../../../admin/undelete/past';

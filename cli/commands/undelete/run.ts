@@ -1,7 +1,7 @@
 /** One run of `keelson undelete`: a restore if the flags select something, and otherwise a list. */
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
-import { isBackupDirectory } from '../../../admin/undelete/backup-directory';
+import { isBackupDirectory } from '../../../backup/read/ordered-backups';
 import { isSingleKey, type Scope } from '../../../admin/undelete/kubernetes';
 import { LaterDeletes } from '../../../admin/undelete/later-deletes';
 import { list, type ListReport } from './list';

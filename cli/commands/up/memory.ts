@@ -7,7 +7,7 @@ import { packageVersion } from '../../../base/node/package-info';
 import { providerWarnings } from '../../../supervisor/login-warnings';
 import { ManifestText } from '../../../testing/manifests/manifest';
 import type { ManifestSource } from '../../../testing/manifests/read-manifests';
-import { throttleWarnings } from '../../../runtime/apiserver/throttled-logger';
+import { throttleWarnings } from '../../../base/node/log/throttled-logger';
 import {
   startMemoryCluster,
   type MemoryClusterOptions,

@@ -21,7 +21,7 @@ import {
 import { nullLogger } from '../../../base/ports/logger';
 import type * as Workloads from '../../../workloads';
 import { loadAdmissionConfig, type AdmissionOptions } from '../../apiserver/admission-file';
-import { readVersion, recordVersion } from '../../apiserver/stored-version';
+import { readVersion, recordVersion } from '../../../apiserver/stored-version';
 import { serviceAccountTokens } from './service-account-tokens';
 import { listen, type Endpoint, type EndpointOptions } from './listen';
 import { MEMORY_KVS } from './open-memory-store';

@@ -6,7 +6,7 @@ import { ManualClock } from '../../../../base/test-support/manual-clock';
 import { nullLogger } from '../../../../base/ports/logger';
 import { openAuditLog } from '../../../../runtime/apiserver/audit-log';
 import { checkApiFiles, loadTokens } from '../../../../runtime/apiserver/check-options';
-import { followWebhookTarget } from '../../../../runtime/apiserver/webhook-kubeconfig';
+import { followWebhookTarget } from '../../../../setup/kubeconfig/webhook-kubeconfig';
 import { prepareCluster } from '../../../../supervisor/start-cluster';
 import { configCases } from './cases';
 

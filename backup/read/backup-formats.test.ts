@@ -3,15 +3,15 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
-import { fromUtf8, utf8 } from '../base/encoding/bytes';
-import { writeSnapshotFile } from '../backup/file/snapshot-file';
-import type { KeyRange } from '../store/kv';
-import { ALL, Bench, CLUSTER, put, remove } from '../store/state/test-support';
-import { LOG_ID, MEMBER } from '../backup/test-support/small-backups';
-import { readBackupIdentity } from '../backup/read/backup-identity';
-import { withBackupVersions } from '../backup/read/backup-versions';
-import { restoreMember } from '../backup/restore/restore';
-import { convertSnapshot, inspectSnapshot } from '../backup/save/snapshot';
+import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { writeSnapshotFile } from '../file/snapshot-file';
+import type { KeyRange } from '../../store/kv';
+import { ALL, Bench, CLUSTER, put, remove } from '../../store/state/test-support';
+import { LOG_ID, MEMBER } from '../test-support/small-backups';
+import { readBackupIdentity } from './backup-identity';
+import { withBackupVersions } from './backup-versions';
+import { restoreMember } from '../restore/restore';
+import { convertSnapshot, inspectSnapshot } from '../save/snapshot';
 
 /** What 0.9.0 has saved after the writes of {@link save}. */
 const RELEASED = Buffer.from(

@@ -9,14 +9,18 @@
  * API server of 0.9.0 may have issued it.
  */
 import { createHash } from 'node:crypto';
-import type { TokenLedger } from '../../apiserver/auth';
-import { translated } from '../../apiserver/storage';
+import type { TokenLedger } from './service-account-tokens';
+import { translated } from '../storage';
 import { EMPTY_BYTES, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { hasCode } from '../../base/error';
 import type { Clock } from '../../base/ports/clock';
-import { storeError, type Revision } from '../../store';
-import type { Kv, OptimisticPutOptions } from '../../store/kv';
-import type { Membership } from '../../store/membership';
+import {
+  storeError,
+  type Kv,
+  type Membership,
+  type OptimisticPutOptions,
+  type Revision,
+} from '../../store';
 
 const WITHIN_QUOTA = 'keelson/tokens/';
 const BEYOND_QUOTA = 'keelson/tokens/full/';

@@ -13,14 +13,14 @@ import {
   ownCredentials,
   pemOf,
   type ContextEntries,
-} from '../../setup/kubeconfig/connection';
-import { parseSection, Section } from '../../setup/kubeconfig/section';
+} from './connection';
+import { parseSection, Section } from './section';
 import {
   loadConfigFile,
   repeatRead,
   warningsOf,
   type FollowContext,
-} from '../../setup/settings/config-file';
+} from '../settings/config-file';
 import { warnOfIgnoredFields } from './kubeconfig-fields';
 
 const WHAT = 'webhook kubeconfig';

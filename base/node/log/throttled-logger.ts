@@ -2,9 +2,9 @@
  * Bounds repeated warnings and errors. Without quorum, every watch cache and every request of an
  * API server fails alike, which would bury the replica's few lines about the cause.
  */
-import type { LogLevel } from '../../base/node/log/stderr-logger';
-import type { Cancel, Clock } from '../../base/ports/clock';
-import type { LogFields, Logger } from '../../base/ports/logger';
+import type { LogLevel } from './stderr-logger';
+import type { Cancel, Clock } from '../../ports/clock';
+import type { LogFields, Logger } from '../../ports/logger';
 
 const WINDOW_MS = 60_000;
 const CAUSES_PER_WINDOW = 5;

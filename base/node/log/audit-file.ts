@@ -16,9 +16,8 @@ import {
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { promisify } from 'node:util';
-import type { ApiFileOptions } from '../../setup/settings/options';
-import type { ServiceContext } from '../service';
-import { DEFAULT_AUDIT_LOG_MAXSIZE } from '../../setup/settings/settings';
+import type { Clock } from '../../ports/clock';
+import type { Logger } from '../../ports/logger';
 
 const FOLDER = { recursive: true, mode: 0o700 } as const;
 const FILE_MODE = 0o600;
@@ -28,6 +27,18 @@ const NEWLINE = 0x0a;
 export interface OpenFile {
   readonly fd: number;
   readonly stats: BigIntStats;
+}
+
+/** When the file is replaced, and how many old ones stay. */
+export interface Rotation {
+  readonly bytesMax: number;
+  /** 0 keeps all. */
+  readonly backupsMax: number;
+}
+
+interface Context {
+  readonly clock: Clock;
+  readonly logger: Logger;
 }
 
 /** Opens the log at the start, and creates it if it is missing. Throws if that fails. */
@@ -44,22 +55,17 @@ export class AuditFile {
   readonly #path: string;
   readonly #bytesMax: number;
   readonly #backupsMax: number;
-  readonly #context: Pick<ServiceContext, 'clock' | 'logger'>;
+  readonly #context: Context;
   #file: OpenFile;
   #rotatedMs = 0;
   /** The failures of the previous call, which are not logged again while they last. */
   #causes: readonly string[] = [];
 
-  constructor(
-    path: string,
-    file: OpenFile,
-    options: ApiFileOptions,
-    context: Pick<ServiceContext, 'clock' | 'logger'>,
-  ) {
+  constructor(path: string, file: OpenFile, rotation: Rotation, context: Context) {
     this.#path = path;
     this.#file = file;
-    this.#bytesMax = (options.auditLogMaxsize ?? DEFAULT_AUDIT_LOG_MAXSIZE) * 1024 * 1024;
-    this.#backupsMax = options.auditLogMaxbackup ?? 0;
+    this.#bytesMax = rotation.bytesMax;
+    this.#backupsMax = rotation.backupsMax;
     this.#context = context;
   }
 

@@ -4,13 +4,13 @@
  * server of an empty store writes it, so of two that start at once the later version wins. A
  * cluster from a release before the key is 1.36, and stays as that release left it.
  */
-import { versionKey } from '../../apiserver/cluster-version';
-import { isAtLeast, KUBERNETES_VERSIONS, type KubernetesVersion } from '../../apiserver/features';
-import { fromUtf8, utf8 } from '../../base/encoding/bytes';
-import { CommandError } from '../../base/failure';
-import { delay, type Clock } from '../../base/ports/clock';
-import type { Logger } from '../../base/ports/logger';
-import { isStoreError, type Kv, type Revision } from '../../store';
+import { versionKey } from './cluster-version';
+import { isAtLeast, KUBERNETES_VERSIONS, type KubernetesVersion } from './features';
+import { fromUtf8, utf8 } from '../base/encoding/bytes';
+import { CommandError } from '../base/failure';
+import { delay, type Clock } from '../base/ports/clock';
+import type { Logger } from '../base/ports/logger';
+import { isStoreError, type Kv, type Revision } from '../store';
 
 /** The version of the objects that keelson has stored without the key. */
 const UNMARKED: KubernetesVersion = '1.36';

@@ -3,10 +3,10 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
-import { isEtcdSnapshot, openSnapshotFile } from '../../backup/file/snapshot-file';
-import { headOf, isGzip, isSnapshot } from '../../backup/read/backup-kind';
-import type { BackupVersions } from '../../backup/read/backup-versions';
-import { readBackup } from '../../backup/read/backup-files';
+import { isEtcdSnapshot, openSnapshotFile } from '../file/snapshot-file';
+import { headOf, isGzip, isSnapshot } from './backup-kind';
+import type { BackupVersions } from './backup-versions';
+import { readBackup } from './backup-files';
 
 /** Verifies a backup, and runs `use` on it. */
 export type OpenBackup = <T>(
