@@ -20,7 +20,7 @@ import { decodeState } from './state-codec';
 import { decodeValue } from './value-codec';
 
 const REMEDY = 'Salvage the directory of another member';
-const DAMAGE_REMEDY = `${REMEDY}, or see "A corrupt WAL" in docs/store/operations.md`;
+const DAMAGE_REMEDY = `${REMEDY}, or see "A corrupt WAL" in docs/store/recovery.md`;
 
 /** The caller holds the lock of the directory. */
 export interface SalvageOptions extends Pick<EmbeddedOptions, 'directory' | 'disk' | 'logger'> {

@@ -118,7 +118,7 @@ export function splitError(peer: string, evidence: string): Error {
       'without acknowledged writes, as after a start on an old copy of a directory. Neither ' +
       'history was changed. Stop all members, copy their directories, and choose the history to ' +
       'keep. Delete the file "rejected" only from its directories, and follow "Two histories" in ' +
-      'docs/store/operations.md',
+      'docs/store/recovery.md',
     { details: { isSplit: true } },
   );
 }
@@ -130,7 +130,7 @@ export function beyondRecallError(): Error {
     `This member has missed ${RAFT_LIMITS.termStartsMax} terms or more, so its peers cannot show ` +
       'that they have its acknowledged writes. Its data was not changed. If no member was started ' +
       'on an old copy of its directory meanwhile, delete the file wal/lineage of this member, and ' +
-      'start it again. Otherwise see "Two histories" in docs/store/operations.md',
+      'start it again. Otherwise see "Two histories" in docs/store/recovery.md',
   );
 }
 

@@ -65,7 +65,7 @@ export const OUTLINES: readonly Outline[] = [
     entry: 'keelson/testing',
     introduction:
       '`startKeelson` runs an [in-memory Kubernetes API](../kubernetes/test-kit.md) for a test, ' +
-      '`startCluster` runs a [replicated one](../kubernetes/test-cluster.md), and `explore` ' +
+      '`startCluster` runs a [replicated one](../kubernetes/test-kit.md#a-replicated-cluster-in-a-test), and `explore` ' +
       "[searches for an operator's bugs](../kubernetes/explore.md). " +
       '[Fault actions and Pod rules](actions.md) have a page of their own.',
     first: [
