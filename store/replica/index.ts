@@ -16,7 +16,7 @@ export { Replica } from './replica';
 export type { ReplicaFigures } from './replica-figures';
 export { QUOTA_BYTES, type ReplicaConfig } from './replica-options';
 export { deferLog, isLogDeferred } from './recovery/deferred-log';
-export { forgetOwnLog, requireOwnLog } from './recovery/own-log';
+export { forgetOwnLog } from './recovery/own-log';
 export { markProvisional } from './recovery/provisional-revision';
 export { HELLO_SCHEMA } from './join-parts';
 export { isSoleVoter } from './replica-state';
