@@ -42,7 +42,7 @@ export class Workshop {
     rmSync(this.#place, { recursive: true, force: true });
     // With its own package.json, the copy spawns its own scripts rather than the project's.
     // The tests of conversions read the frozen data.
-    for (const name of ['dist', 'package.json', 'cluster-test/upgrade/frozen/data']) {
+    for (const name of ['dist', 'monitoring', 'package.json', 'cluster-test/upgrade/frozen/data']) {
       cpSync(join(this.#root, name), join(place, name), { recursive: true });
     }
     // Some tests compare the generated codecs with their `.proto` files.
