@@ -134,10 +134,11 @@ module.exports = tseslint.config(
       'base/files/durable.ts',
       'base/node/disk/real-disk.ts',
       // Locks, caches, logs, reports and the list of running processes need not survive.
+      'base/node/real-machine.ts',
       'base/node/{compiled-code,disk/{directory-lock,file-lock,spill-file}}.ts',
       'cli/commands/{explore/explore,up/detach}.ts',
-      'runtime/library/store/shared/{deadline-file,lock-owners,shared-directory}.ts',
       '{base/node/log/audit-file,setup/connect/up-file,supervisor/children/child-process}.ts',
+      'runtime/library/store/shared/{lock-owners,shared-directory}.ts',
     ],
     rules: {
       'no-restricted-imports': [
@@ -176,7 +177,8 @@ module.exports = tseslint.config(
       '**/test-support{.ts,/**}',
       // The member's or supervisor's own directory, without which it cannot serve anyway.
       'base/files/**',
-      'base/node/disk/{directory-lock,disk-worker,file-lock,free-bytes,held-directory,keep-owner}.ts',
+      'base/node/real-machine.ts',
+      'base/node/disk/{directory-lock,disk-worker,file-lock,free-bytes,held-directory,inline-writer,keep-owner}.ts',
       '{setup/data-dir,runtime/library/store/shared}/**',
       'setup/monitoring/folder.ts',
       '{setup/connect/up-file,supervisor/{up-members,children/child-process}}.ts',

@@ -4,10 +4,8 @@
  * is read only when the wall clock has moved by a second, which it does during a sleep.
  */
 import os from 'node:os';
+import { UPTIME_STEP_MS } from '../ports/machine';
 import { RealClock } from './real-clock';
-
-/** Bun and macOS report the uptime in whole seconds. */
-export const UPTIME_STEP_MS = 1_000;
 
 /** The clocks of the machine, in milliseconds. */
 export interface SystemClocks {

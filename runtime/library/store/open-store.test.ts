@@ -19,7 +19,7 @@ import {
   type OpenedStore,
   type Revision,
 } from '../../store-entry';
-import { join as joinCluster } from './member/join';
+import { join as joinCluster } from '../../../store/replica/first-start/join';
 import { freeMembers, memberOptions } from './test-support';
 
 const run = promisify(execFile);

@@ -21,6 +21,7 @@ import {
   type RaftSettings,
 } from '../../../../raft';
 import type { FirstStartOptions, ReplicaConfig } from '../../../../store/replica';
+import { SOLE_ADDRESS, SOLE_ID } from '../../../../store/replica/first-start/sole-identity';
 import { tokenDigest } from '../../../../store/replica/membership/log-mark';
 import { memberIdOf } from '../../../../setup/data-dir/data-directory';
 import { hasHadLog } from '../../../../setup/data-dir/lost-data';
@@ -60,10 +61,8 @@ type PeerOptions = NetworkOptions & { readonly id: string };
 
 const CALLER = 'openStore';
 
-/** Defaults that are stored in the directory, or determine its ids, and so must never change. */
+/** The default name determines the ids in the directory, and so must never change. */
 export const DEFAULT_CLUSTER = 'store';
-export const SOLE_ID = 'local';
-export const SOLE_ADDRESS = 'localhost:0';
 
 /** A store without peers is often small, and opened by short programs. */
 const SOLE_CONFIG = {

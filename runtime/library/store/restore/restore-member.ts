@@ -12,7 +12,8 @@ import { isCurrentTime } from '../../../../store/first-revision';
 import { checkMembers } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
 import type { RestoredStore, RestoreStoreOptions } from './contract';
-import { checkOptions, DEFAULT_CLUSTER, rejectFile, SOLE_ADDRESS, SOLE_ID } from '../member/plan';
+import { SOLE_ADDRESS, SOLE_ID } from '../../../../store/replica/first-start/sole-identity';
+import { checkOptions, DEFAULT_CLUSTER, rejectFile } from '../member/plan';
 import type { RestoreHost, RestoreTask } from './restore-host';
 
 const CALLER = 'restoreStore';

@@ -9,11 +9,12 @@ import { join } from 'node:path';
 import { makeDirectory } from '../../../../base/files/durable';
 import { HeldDirectory } from '../../../../base/node/disk/held-directory';
 import { PATH_BYTES_MAX } from '../../../../base/node/network/unix-socket';
+import { realMachine, textFileAt } from '../../../../base/node/real-machine';
 import { describeWithCauses } from '../../../../base/thrown';
 import { raftError } from '../../../../raft';
 import type { LeaseJournal } from '../../../../store/replica';
 import { checkMemberDirectory } from '../../../../setup/data-dir/member-file';
-import { DeadlineFile } from './deadline-file';
+import { DeadlineFile } from '../../../../store/replica/leases/deadline-file';
 
 const FOLDER = 'shared';
 const SOCKET = 'socket';
@@ -96,7 +97,7 @@ export async function takeSharedFolder(directory: string): Promise<HostFolder> {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() !== true) await mkdir(path, 0o700);
   await chmod(path, 0o700);
-  const deadlines = new DeadlineFile(join(path, DEADLINES));
+  const deadlines = deadlinesAt(join(path, DEADLINES));
   return { path, socketPath: join(path, SOCKET), deadlines };
 }
 
@@ -113,8 +114,12 @@ export function inheritedDeadlines(directory: string): LeaseJournal | undefined 
   const path = join(directory, FOLDER, DEADLINES);
   if (!existsSync(path)) return undefined;
   const ignore = (): void => undefined;
-  const recover: LeaseJournal['recover'] = (term) => new DeadlineFile(path).recover(term);
+  const recover: LeaseJournal['recover'] = (term) => deadlinesAt(path).recover(term);
   return { recover, begin: ignore, extend: ignore, forget: ignore, onExpiry: ignore };
+}
+
+function deadlinesAt(path: string): DeadlineFile {
+  return new DeadlineFile(textFileAt(path), realMachine());
 }
 
 /** Throws for a network file system, which may ignore the lock and so allow two hosts. */

@@ -13,13 +13,13 @@
  * clock is left, and a power cut may have lost the last lines. So the file is synced before a
  * deadline gets more than `UNSYNCED_MS` ahead of what it would then show, and the reader adds that.
  */
-import * as fs from 'node:fs';
-import { dirname } from 'node:path';
-import { spawnSync } from '../../../../base/node/process/child-process';
-import { syncDirectorySync } from '../../../../base/files/durable';
-import { systemCode } from '../../../../base/node/errors';
-import { SYSTEM_CLOCKS, UPTIME_STEP_MS } from '../../../../base/node/elapsed-clock';
-import type { LeaseJournal } from '../../../../store/replica';
+import {
+  UPTIME_STEP_MS,
+  type Machine,
+  type Moment,
+  type TextFile,
+} from '../../../base/ports/machine';
+import type { LeaseJournal } from './lease-journal';
 
 /** The file is rewritten once it has this many lines more than twice its leases. */
 const SPARE_LINES = 10_000;
@@ -28,24 +28,11 @@ const LINE = /^(\S+)(?: (\d+) (\d+))?$/;
 /** Steady renewals cost one sync in this time. Part of the format: readers rely on it. */
 const UNSYNCED_MS = 300_000;
 
-interface Moment {
-  readonly uptimeMs: number;
-  readonly wallMs: number;
-}
-
-/** The machine as this process sees it. */
-export interface Machine {
-  readonly bootId: string;
-  /** Differs between containers whose uptimes may differ. It has no white space. */
-  readonly uptimeOrigin: string;
-  now(): Moment;
-}
-
 /** Only the holder of the directory's lock may have one. */
 export class DeadlineFile implements LeaseJournal {
   /** Resolves once the leases that were overdue at the start have had their turn to expire. */
   readonly caughtUp: Promise<void>;
-  readonly #path: string;
+  readonly #file: TextFile;
   readonly #machine: Machine;
   #deadlines = new Map<string, Moment>();
   /** For each lease that has changed since the last sync, the least that a power cut may leave. */
@@ -58,12 +45,11 @@ export class DeadlineFile implements LeaseJournal {
   /** Undefined if the next change must rewrite the file. */
   #lines: number | undefined;
 
-  constructor(path: string, machine = realMachine()) {
-    this.#path = path;
+  constructor(file: TextFile, machine: Machine) {
+    this.#file = file;
     this.#machine = machine;
     // What follows the last newline was not acknowledged.
-    const text = orEmpty(() => fs.readFileSync(path, 'utf8'));
-    const [header = '', ...lines] = text.split('\n').slice(0, -1);
+    const [header = '', ...lines] = file.read().split('\n').slice(0, -1);
     this.#header = header;
     this.#origin = lines.find((line) => line.startsWith('uptime:')) ?? '';
     for (const line of lines) {
@@ -108,7 +94,7 @@ export class DeadlineFile implements LeaseJournal {
         wallMs,
       });
     }
-    this.#write(() => this.#rewrite());
+    this.#rewrite();
     this.#overdue = new Set([...leftMs].filter(([, ms]) => ms <= 0).map(([leaseId]) => leaseId));
     this.onExpiry();
   }
@@ -120,7 +106,7 @@ export class DeadlineFile implements LeaseJournal {
     this.#overdue.delete(leaseId);
     this.#append(lineOf([leaseId, deadline]));
     if (deadline.wallMs > leastMs + UNSYNCED_MS || this.#unsyncedWallMs.size > SPARE_LINES) {
-      this.#write(() => this.#sync());
+      this.#sync();
     }
   }
 
@@ -153,41 +139,19 @@ export class DeadlineFile implements LeaseJournal {
   }
 
   #append(line: string): void {
-    this.#write(() => {
-      if (this.#lines === undefined || ++this.#lines > 2 * this.#deadlines.size + SPARE_LINES) {
-        this.#rewrite();
-      } else fs.appendFileSync(this.#path, line, { mode: 0o600 });
-    });
+    if (this.#lines === undefined || ++this.#lines > 2 * this.#deadlines.size + SPARE_LINES) {
+      this.#rewrite();
+    } else if (!this.#file.append(line)) this.#lines = undefined;
   }
 
   #rewrite(): void {
     const text = `${this.#header}\n${this.#origin}\n${[...this.#deadlines].map(lineOf).join('')}`;
-    fs.writeFileSync(`${this.#path}.new`, text, { mode: 0o600 });
-    fs.renameSync(`${this.#path}.new`, this.#path);
-    this.#lines = this.#deadlines.size;
+    this.#lines = this.#file.replace(text) ? this.#deadlines.size : undefined;
   }
 
-  /** Syncs the file, and its folder too, because the file may have been replaced or removed. */
   #sync(): void {
-    const fd = fs.openSync(this.#path, 'a', 0o600);
-    try {
-      fs.fsyncSync(fd);
-    } finally {
-      fs.closeSync(fd);
-      syncDirectorySync(dirname(this.#path));
-    }
-    this.#unsyncedWallMs.clear();
-  }
-
-  /** A file that lacks a renewal must go. Even a full disk allows that. */
-  #write(write: () => void): void {
-    try {
-      write();
-    } catch (error) {
-      if (systemCode(error) === undefined) throw error;
-      this.#lines = undefined;
-      fs.rmSync(this.#path, { force: true });
-    }
+    if (this.#file.sync()) this.#unsyncedWallMs.clear();
+    else this.#lines = undefined;
   }
 }
 
@@ -198,39 +162,4 @@ function lineOf([leaseId, { uptimeMs, wallMs }]: readonly [string, Moment]): str
 /** The moment `ms` later. The wall time gets one more millisecond, because it is rounded down. */
 function later({ uptimeMs, wallMs }: Moment, ms: number): Moment {
   return { uptimeMs: Math.ceil(uptimeMs + ms), wallMs: Math.ceil(wallMs + ms) + 1 };
-}
-
-function realMachine(): Machine {
-  const now = (): Moment => ({
-    uptimeMs: SYSTEM_CLOCKS.uptimeMs(),
-    wallMs: SYSTEM_CLOCKS.wallMs(),
-  });
-  const { uptimeMs, wallMs } = now();
-  // A time namespace shifts the uptime, and LXCFS counts it from the start of the container.
-  const offsets = orEmpty(() => fs.readFileSync('/proc/self/timens_offsets', 'utf8'));
-  const container = orEmpty(() => fs.readlinkSync('/proc/self/ns/pid'));
-  return {
-    // Without an id, the time of the boot serves as one. At worst a start passes for a reboot.
-    bootId: readBootId().trim() || String(Math.round((wallMs - uptimeMs) / 10_000)),
-    uptimeOrigin: `${container}${offsets}`.replace(/\s+/g, ','),
-    now,
-  };
-}
-
-function readBootId(): string {
-  if (process.platform !== 'darwin') {
-    return orEmpty(() => fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8'));
-  }
-  const args = ['-n', 'kern.bootsessionuuid'];
-  const { status, stdout } = spawnSync('/usr/sbin/sysctl', args, { encoding: 'utf8' });
-  return status === 0 ? stdout : '';
-}
-
-function orEmpty(read: () => string): string {
-  try {
-    return read();
-  } catch (error) {
-    if (systemCode(error) === undefined) throw error;
-    return '';
-  }
 }

@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { textFileAt } from '../../../base/node/real-machine';
 import { DeadlineFile } from './deadline-file';
 
 /** A host in term 1, whose lease `a` has 10 s left. */
@@ -9,7 +10,7 @@ function start(t: Test) {
   const path = join(t.testdir(), 'deadlines');
   const now = { uptimeMs: 5_000, wallMs: 1_000_000 };
   const open = (bootId = 'boot', uptimeOrigin = 'host') =>
-    new DeadlineFile(path, { bootId, uptimeOrigin, now: () => now });
+    new DeadlineFile(textFileAt(path), { bootId, uptimeOrigin, now: () => now });
   const host = open();
   host.begin(1, new Map([['a', 10_000]]));
   const pass = (ms: number) => {
@@ -65,7 +66,11 @@ t.test('an uptime in whole seconds does not move a deadline on with each start',
   const lefts = [];
   for (let term = 2; term <= 40; term++) {
     pass(300);
-    const file = new DeadlineFile(path, { bootId: 'boot', uptimeOrigin: 'host', now: coarse });
+    const file = new DeadlineFile(textFileAt(path), {
+      bootId: 'boot',
+      uptimeOrigin: 'host',
+      now: coarse,
+    });
     const leftMs = file.recover(term);
     lefts.push(leftMs.get('a')!);
     file.begin(term, leftMs);
@@ -91,7 +96,10 @@ t.test('a power cut ends no lease early, although few changes are synced', (t) =
   const survives = (leaseId: string, ms: number) => {
     fs.writeFileSync(`${path}.cut`, synced);
     const machine = { bootId: 'next', uptimeOrigin: 'host', now: () => now };
-    return (new DeadlineFile(`${path}.cut`, machine).recover(2).get(leaseId) ?? Infinity) >= ms;
+    return (
+      (new DeadlineFile(textFileAt(`${path}.cut`), machine).recover(2).get(leaseId) ?? Infinity) >=
+      ms
+    );
   };
   const renewals = Array.from({ length: 200 }, () => {
     pass(5_000);

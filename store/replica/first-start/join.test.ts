@@ -1,6 +1,6 @@
 import t from 'tap';
-import type { ReplicaConfig } from '../../../../store/replica';
-import { SimReplicas } from '../../../../store/test-support/sim-replicas';
+import type { ReplicaConfig } from '..';
+import { SimReplicas } from '../../test-support/sim-replicas';
 import { addMember } from './join';
 
 t.test('a joining member does not add itself to another cluster at a listed address', async (t) => {

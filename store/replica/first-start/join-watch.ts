@@ -1,16 +1,24 @@
 /** Notices a join that makes no progress, and says why. A catch-up may take any time. */
-import { onAbort } from '../../../../base/async/abortable';
-import { delay } from '../../../../base/ports/clock';
-import { storeError, type MemberInfo, type MemberList } from '../../../../store';
-import { askEndpoint, askMembers, type KvClientOptions } from '../../../../store/wire';
-import type { RaftLogger } from '../../raft/options';
-import type { DurableOptions } from '../open-options';
-import { SOLE_ID } from './plan';
+import { onAbort } from '../../../base/async/abortable';
+import { delay } from '../../../base/ports/clock';
+import type { Logger } from '../../../base/ports/logger';
+import { storeError } from '../../errors';
+import type { MemberInfo, MemberList } from '../../membership';
+import { askEndpoint, askMembers, type KvClientOptions } from '../../wire';
+import { SOLE_ID } from './sole-identity';
 
 /** Not a multiple of an election timeout, at whose end a leader forgets who was active. */
 const CHECK_INTERVAL_MS = 330;
 /** A join is stuck after this many request timeouts without progress. */
 const TIMEOUTS_MAX = 3;
+
+/** The options of `openStore` that a join reads. */
+export interface JoinOptions {
+  readonly id?: string | undefined;
+  readonly members?: Readonly<Record<string, string>> | undefined;
+  readonly requestTimeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
 
 type Edges = Pick<KvClientOptions, 'network' | 'clock'>;
 
@@ -18,15 +26,15 @@ type Edges = Pick<KvClientOptions, 'network' | 'clock'>;
  * Whether the cluster began as a sole store, which must run before others join. Founders may start
  * at any later time, and programs rely on a join that waits for them.
  */
-export function isGrowing({ members = {} }: DurableOptions): boolean {
+export function isGrowing({ members = {} }: JoinOptions): boolean {
   return SOLE_ID in members;
 }
 
 /** Runs a step of a join. If it is stuck, its signal aborts or the cause is logged. */
 export async function watchJoin<T>(
-  options: DurableOptions,
+  options: JoinOptions,
   edges: Edges,
-  logger: RaftLogger,
+  logger: Pick<Logger, 'warn'>,
   step: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const { clock } = edges;
@@ -66,7 +74,7 @@ export async function watchJoin<T>(
 
 /** The leader, or why none can be found. */
 async function findLeader(
-  { id, members = {} }: DurableOptions,
+  { id, members = {} }: JoinOptions,
   edges: Edges,
   timeoutMs: number,
 ): Promise<MemberInfo | string> {

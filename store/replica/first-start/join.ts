@@ -1,19 +1,25 @@
 /** Joins a running cluster. Each step can be repeated, so the next start continues a join. */
-import { delay, type Clock } from '../../../../base/ports/clock';
-import { isStoreError, storeError } from '../../../../store';
-import { joinDenied, type ReplicaConfig } from '../../../../store/replica';
+import { delay, type Clock } from '../../../base/ports/clock';
+import type { StoreClient } from '../../client';
+import { isStoreError, storeError } from '../../errors';
+import { joinDenied } from '../membership/peer-admission';
+import type { ReplicaConfig } from '../replica-options';
 import {
   createKvClient,
   withLogin,
   type AbortableKvClient,
   type KvClientOptions,
-} from '../../../../store/wire';
-import type { OpenedStore } from '../opened-store';
-import { SOLE_ADDRESS } from './plan';
+} from '../../wire';
+import { SOLE_ADDRESS } from './sole-identity';
 
 const RETRY_MS = 100;
 /** Reasons to retry a promotion. The second covers a learner that caught up, then fell silent. */
 const PASSING: readonly unknown[] = ['notCaughtUp', 'quorumUnreachable'];
+
+/** The client of the member that joins. */
+interface JoiningStore extends Pick<StoreClient, 'memberList' | 'memberPromote'> {
+  ready(options?: { readonly signal: AbortSignal }): Promise<void>;
+}
 
 interface Joiner {
   readonly memberId: string;
@@ -24,7 +30,7 @@ interface Joiner {
 
 /** Adds the member as a learner, and promotes it once it has caught up. */
 export async function join(
-  store: OpenedStore,
+  store: JoiningStore,
   { memberId, add, waitsItsTurn }: Joiner,
   clock: Clock,
   signal: AbortSignal | undefined,
