@@ -18,7 +18,8 @@ import {
   renewAuthority,
   type CertificateRequest,
 } from './certificates/certificates';
-import { createUpgradeServer, listenOn, startHttpListener } from './network/http-listener';
+import { createUpgradeServer, startHttpListener } from './network/http-listener';
+import { listenOn } from './network/listen-on';
 import { LineWriter } from './log/line-writer';
 import { ElapsedClock } from './elapsed-clock';
 import { RealClock } from './real-clock';

@@ -10,7 +10,8 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { failGrpcCalls, GRPC_STATUS } from '../../base/node/network/fail-grpc-calls';
-import { closerOf, createUpgradeServer, listenOn } from '../../base/node/network/http-listener';
+import { closerOf, createUpgradeServer } from '../../base/node/network/http-listener';
+import { listenOn } from '../../base/node/network/listen-on';
 import type { RunningService } from '../../runtime/service';
 
 /** POST claims the placeholder; DELETE releases it after a failed start. etcd returns 404. */

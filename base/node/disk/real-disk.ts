@@ -37,10 +37,15 @@ const ASIDE = '.tmp';
 /** The folders that are held too. Users may delete the others, such as a damaged WAL's copy. */
 const HELD_FOLDERS = ['wal', 'state'];
 
-/** Hooks for disk metrics. */
+/** What makes log writes durable. */
+type LogWriter = Pick<DiskWorker, 'writeAndSync' | 'close'>;
+
+/** How a disk writes its log. */
 export interface RealDiskOptions {
   /** Called with the duration of each log write, including its sync. */
   readonly onLogSync?: (seconds: number) => void;
+  /** @internal Replaces the thread. The disk closes it. */
+  readonly writer?: LogWriter | undefined;
 }
 
 /** A directory tree on the machine's disk. While it is locked, it stays the same directory. */
@@ -48,11 +53,12 @@ export class RealDisk implements Disk {
   readonly #root: string;
   readonly #onLogSync: RealDiskOptions['onLogSync'];
   #held: HeldDirectory | undefined;
-  #worker: DiskWorker | undefined;
+  #worker: LogWriter | undefined;
   #wait: DescriptorWait | undefined;
 
   /** `root` need not exist yet: `makeDirectory('')` makes it. */
-  constructor(root: string, { onLogSync }: RealDiskOptions = {}) {
+  constructor(root: string, { onLogSync, writer }: RealDiskOptions = {}) {
+    this.#worker = writer;
     this.#root = root;
     this.#onLogSync = onLogSync;
   }
@@ -185,7 +191,7 @@ export class RealDisk implements Disk {
     this.#worker = undefined;
   }
 
-  #writer(): DiskWorker {
+  #writer(): LogWriter {
     return (this.#worker ??= new DiskWorker(this.#onLogSync));
   }
 
@@ -270,12 +276,12 @@ async function readSparsely(handle: FileHandle): Promise<Uint8Array> {
 
 class RealFile implements DiskFile {
   readonly #fd: number;
-  readonly #worker: () => DiskWorker;
+  readonly #worker: () => LogWriter;
   #users = 0;
   /** Set by `close`. */
   #onUnused: (() => void) | undefined;
 
-  constructor(fd: number, worker: () => DiskWorker) {
+  constructor(fd: number, worker: () => LogWriter) {
     this.#fd = fd;
     this.#worker = worker;
   }

@@ -4,16 +4,14 @@
  * (`apiserver/http/server/server.ts`).
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { allowOrigins, passesBrowserGuard, type Origins } from '../../http/browser-guard';
 import { errorPage, pageAt, type WebPages } from '../../pages/pages';
 import { sendPage, type PageRequest } from '../../pages/send-page';
-import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../../socket-options';
-import { formatAddress, listenError, parseAddress } from './address';
+import { TCP_KEEPALIVE } from '../../socket-options';
 import type { ConnectionLimit } from './connection-limit';
-import { nodeError } from '../errors';
 import { createTlsServer, replaceServerTls, type ServerTls } from './https-server';
-import { freeSocketPath, socketPathOf } from './unix-socket';
+import { listenOn } from './listen-on';
 
 /** A server that is listening. */
 export interface HttpListener {
@@ -202,35 +200,6 @@ export function closerOf(server: Server): () => Promise<void> {
       });
       server.closeAllConnections();
     });
-}
-
-/** Listens on `host:port` or `unix://PATH`; resolves with the address really bound. */
-export async function listenOn(
-  server: Server,
-  address: string,
-  limit?: ConnectionLimit,
-): Promise<string> {
-  const path = socketPathOf(address);
-  const wanted = path === undefined ? parseAddress(address) : { path };
-  if (wanted === undefined) {
-    const message = `Invalid listen address ${JSON.stringify(address)}: expected host:port`;
-    throw nodeError('NETWORK_ADDRESS_UNUSABLE', message);
-  }
-  if (path !== undefined) {
-    await freeSocketPath(path).catch((error: unknown) =>
-      Promise.reject(listenError(address, error)),
-    );
-  }
-  return new Promise((resolve, reject) => {
-    server.once('error', (error) => reject(listenError(address, error)));
-    server.listen({ ...wanted, backlog: LISTEN_BACKLOG }, () => {
-      server.removeAllListeners('error');
-      server.on('error', () => undefined);
-      limit?.guard(server);
-      const { port } = server.address() as AddressInfo;
-      resolve('host' in wanted ? formatAddress({ host: wanted.host, port }) : address);
-    });
-  });
 }
 
 /** Responds to an HTTP/1 request on a port that has only pages. */

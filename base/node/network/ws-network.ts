@@ -35,13 +35,8 @@ import { checkAlternativeNames } from '../certificates/alternative-names';
 import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
 import { isUntrusted, onDialFailure } from './handshake-failure';
-import {
-  closerOf,
-  createUpgradeServer,
-  listenOn,
-  serveOrigins,
-  type WebHandler,
-} from './http-listener';
+import { closerOf, createUpgradeServer, serveOrigins, type WebHandler } from './http-listener';
+import { listenOn } from './listen-on';
 import { replaceServerTls, type ServerTls } from './https-server';
 import { SameUserGuard, type SameUserOptions } from './same-user/same-user-guard';
 import { TrafficTable, type Traffic } from './traffic';

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { builtPath } from '../../../base/node/package-info';
 import { openStore } from '../../store-entry';
+import { freeMembers, memberOptions } from './test-support';
 
 /** The files and built-in modules that a new process loads for one read. */
 async function loadedFor(options: object) {
@@ -27,6 +28,18 @@ t.test('a sole store loads no TLS, and a guest no engine', async (t) => {
   await using host = await openStore({ directory, shared: true });
   await host.ready();
   t.notMatch(await loadedFor({ directory, shared: true }), /classic-level|store\/engine/);
+});
+
+t.test('only a store with members starts a thread for its WAL at once', async (t) => {
+  type Report = { workers: Report[] };
+  const nested = () => (process.report.getReport() as Report).workers.flatMap((it) => it.workers);
+  const root = t.testdir();
+  await using sole = await openStore({ directory: join(root, 'sole'), shared: true });
+  await sole.put('key', '');
+  t.equal(nested().length, 0);
+  await using voter = await openStore(memberOptions(root, 'a', await freeMembers('a')));
+  await voter.put('key', '');
+  t.equal(nested().length, 1);
 });
 
 t.test('the bundles hold nothing of Kubernetes, gRPC or metrics', (t) => {

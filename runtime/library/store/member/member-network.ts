@@ -2,9 +2,12 @@
  * The network of a member in a worker thread: its peers', if it has any, plus the links of its own
  * program, and of the processes that share its directory.
  */
+import { createServer } from 'node:net';
 import type { MessagePort } from 'node:worker_threads';
+import { listenOn } from '../../../../base/node/network/listen-on';
 import { loadWsNetwork } from '../../../../base/node/network/load-ws-network';
 import { acceptPort } from '../../../../base/node/network/port-link';
+import type { WsNetwork } from '../../../../base/node/network/ws-network';
 import type {
   Acceptor,
   Link,
@@ -21,6 +24,8 @@ import { peerNetworkOf, type MemberPlan } from './plan';
 export class MemberNetwork implements Network {
   /** While set, other processes cannot connect as clients. */
   rejectsClients = false;
+  /** How many frames the program, and the processes that share its directory, have sent. */
+  ownFrames = 0;
   /** With TLS, the name that only members' certificates have. */
   readonly #peerName: string | undefined;
   readonly #peers: Network;
@@ -57,15 +62,34 @@ export class MemberNetwork implements Network {
 
   /** Takes the links of the owner's other processes. Resolves with how to end them. */
   async share(socketPath: string): Promise<() => Promise<void>> {
-    const network = loadWsNetwork({ security: { kind: 'plaintext' } });
-    const listener = await network.listen(`unix://${socketPath}`, (link, protocol) =>
-      protocol === 'kv' ? this.#acceptOwn(link) : undefined,
-    );
-    return () => listener.close();
+    const accept: Acceptor = (link, protocol) =>
+      protocol === 'kv' ? this.#acceptOwn(link) : undefined;
+    let guests: ReturnType<WsNetwork['adopt']> | undefined;
+    // WebSockets, and HTTP and TLS with them, are loaded for the first guest.
+    const server = createServer({ allowHalfOpen: true }, (socket) => {
+      guests ??= loadWsNetwork({ security: { kind: 'plaintext' } }).adopt(accept);
+      guests.take(socket);
+    });
+    await listenOn(server, `unix://${socketPath}`);
+    return async () => {
+      server.close();
+      await guests?.close();
+    };
   }
 
   #acceptOwn(link: Link): LinkHandler | undefined {
     this.#ownLinks.add(link);
-    return this.#accept?.(link, 'kv');
+    const handler = this.#accept?.(link, 'kv');
+    if (handler === undefined) return undefined;
+    return {
+      onOpen: () => handler.onOpen?.(),
+      onDrain: () => handler.onDrain?.(),
+      onStale: () => handler.onStale?.(),
+      onClose: (reason) => handler.onClose(reason),
+      onFrame: (frame) => {
+        this.ownFrames += 1;
+        handler.onFrame(frame);
+      },
+    };
   }
 }

@@ -44,7 +44,7 @@ export async function startMemberThread(
   );
   try {
     // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
-    requireNative('level');
+    requireNative('classic-level/binding');
   } catch (error) {
     await thread.exit();
     throw error;

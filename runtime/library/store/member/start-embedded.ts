@@ -1,6 +1,7 @@
 /** Wires up what a member of `openStore` adds: its program's links, and the folder `shared`. */
 import { syncWithParents } from '../../../../base/files/durable';
 import { ConnectionLimit } from '../../../../base/node/network/connection-limit';
+import { InlineWriter } from '../../../../base/node/disk/inline-writer';
 import { ElapsedClock } from '../../../../base/node/elapsed-clock';
 import { redialMsOf } from '../../../../raft/service';
 import type { FirstIdentity, FirstStartWait } from '../../../../store/replica';
@@ -59,12 +60,17 @@ export async function startEmbedded(
   const { directory, directoryId, config, first } = plan;
   const hasPeers = plan.network !== undefined;
   const remedy = `Close the store there first${hasPeers ? '' : ', or pass shared: true in every call'}.`;
+  const connections = new ConnectionLimit(context);
+  const network = new MemberNetwork(plan, { connections, logger: context.logger });
+  const load = { requests: () => network.ownFrames, nowMs: () => context.clock.monotonicMs() };
   if (plan.isUnsynced === true) await syncWithParents(directory);
   return startStoreMember(
     {
       directory,
       directoryId,
       lock: plan.isShared === true ? 'held' : { waitMs: 0, remedy },
+      // With `members`, even a sole voter can get peers while it runs.
+      disk: { writer: hasPeers ? undefined : new InlineWriter(load) },
       otherFiles: 'allowed',
       steps: LIBRARY_STEPS,
       // A store without `members` stores no option, and others may share its directory.
@@ -74,7 +80,7 @@ export async function startEmbedded(
         first ? { ...plan, config: held.useSync((at) => withStoredIdentity(config, at)) } : plan,
     },
     context,
-    (site, identified) => assemble(site, identified, context),
+    (site, identified) => assemble(site, identified, network, context),
   );
 }
 
@@ -109,6 +115,7 @@ function storeIdentity(directory: string, name: string, identity: FirstIdentity)
 async function assemble(
   site: StoreSite,
   plan: MemberPlan,
+  network: MemberNetwork,
   context: ServiceContext,
 ): Promise<Omit<EmbeddedReplica, keyof StartedMember>> {
   const { held, defer } = site;
@@ -116,8 +123,6 @@ async function assemble(
   const hasPeers = plan.network !== undefined;
   // The next leader of a cluster may run elsewhere, so a cluster has no use for the folder.
   const folder = hasPeers ? undefined : await held.use(isShared ? takeSharedFolder : takeFolderOf);
-  const connections = new ConnectionLimit(context);
-  const network = new MemberNetwork(plan, { connections, logger: context.logger });
   const opened = await site.open({
     config: {
       ...config,
