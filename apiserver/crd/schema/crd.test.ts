@@ -181,6 +181,21 @@ t.test('cells have the type of their column (K36)', (t) => {
   t.end();
 });
 
+t.test('a second `..` does not read a deep object again for each level', (t) => {
+  const depth = 500;
+  let reads = 0;
+  const around = (inner: Json): Json => ({
+    get a() {
+      reads++;
+      return inner;
+    },
+  });
+  const deep = Array.from({ length: depth }).reduce<Json>(around, { b: 'found' });
+  t.same(parseJsonPath('..a..b')?.(deep), ['found', 'found']);
+  t.ok(reads <= 4 * depth, `${reads} reads`);
+  t.end();
+});
+
 t.test('a cell of the type string has the text that Go prints', (t) => {
   const column = { name: 'A', type: 'string', format: '', description: '', priority: 0 };
   const printer = customPrinter([{ ...column, jsonPath: '.spec' }]);

@@ -66,13 +66,17 @@ function follow(path: Path, start: Values): { values: Values; hasFailed: boolean
 
 /** Each `..` or union would multiply the matches. A comparison must still see a second one. */
 function withoutRepeats(values: Values): Values {
-  if (values.length <= 2) return values;
+  return values.length <= 2 ? values : values.filter(firstTwice());
+}
+
+/** Returns a test that each value passes only the first two times. */
+function firstTwice(): (value: Json) => boolean {
   const counts = new Map<Json, number>();
-  return values.filter((value) => {
+  return (value) => {
     const count = counts.get(value) ?? 0;
     counts.set(value, count + 1);
     return count < 2;
-  });
+  };
 }
 
 function apply(step: Step, values: Values): Values | undefined {
@@ -82,7 +86,7 @@ function apply(step: Step, values: Values): Values | undefined {
     case 'children':
       return values.flatMap(childrenOf);
     case 'descendants':
-      return values.flatMap(parentsIn);
+      return parentsIn(values);
     case 'word':
       return undefined;
     case 'literal':
@@ -90,7 +94,8 @@ function apply(step: Step, values: Values): Values | undefined {
     case 'slice':
       return sliced(step, values);
     case 'union': {
-      const parts = step.parts.map((part) => select(part, values));
+      const isWanted = firstTwice();
+      const parts = step.parts.map((part) => select(part, values)?.filter(isWanted));
       return parts.every((part) => part !== undefined) ? parts.flat() : undefined;
     }
     case 'exists':
@@ -113,10 +118,20 @@ function childrenOf(value: Json): Values {
   return Object.values(value).filter((field) => field !== undefined);
 }
 
-/** The value and all within it, without those that have no children. */
-function parentsIn(value: Json): Values {
-  const children = childrenOf(value);
-  return children.length === 0 ? [] : [value, ...children.flatMap(parentsIn)];
+/**
+ * The values and all within them, without those that have no children. After an earlier `..` they
+ * contain each other, so a repeat is not entered.
+ */
+function parentsIn(values: Values): Values {
+  const found: Json[] = [];
+  const isWanted = firstTwice();
+  const visit = (value: Json): void => {
+    const children = isWanted(value) ? childrenOf(value) : [];
+    if (children.length > 0) found.push(value);
+    children.forEach(visit);
+  };
+  values.forEach(visit);
+  return found;
 }
 
 function sliced({ start, end, stride }: Slice, values: Values): Values | undefined {
