@@ -19,16 +19,15 @@ export async function findEvents(
   let eventCount = 0;
   if (resource === undefined) return { events, eventCount };
   const nameBytes = utf8(JSON.stringify(name));
-  // A client may leave out the uid, and the kubelet gives its Node's name as the uid.
-  const uids = [uid, '', name];
   await scan(context, { resource, namespace }, (candidate) => {
     if (!candidate.includes(nameBytes)) return;
     const event = candidate.object;
-    const isAbout =
-      textAt(event, 'involvedObject', 'kind') === kind &&
-      textAt(event, 'involvedObject', 'name') === name &&
-      uids.includes(textAt(event, 'involvedObject', 'uid'));
-    if (!isAbout) return;
+    const about = (field: string): string => textAt(event, 'involvedObject', field);
+    // A client may leave out the uid, and the kubelet gives its Node's name as the uid.
+    const isSame = ['', name].includes(about('uid'))
+      ? about('namespace') === namespace
+      : about('uid') === uid;
+    if (!isSame || about('kind') !== kind || about('name') !== name) return;
     eventCount++;
     events.push({ timeMs: lastSeenMs(event), event });
     events.sort((a, b) => (b.timeMs ?? 0) - (a.timeMs ?? 0) || revisionOf(b) - revisionOf(a));

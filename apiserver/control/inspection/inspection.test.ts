@@ -63,6 +63,23 @@ t.test('an object has its own newest Events', async (t) => {
   ]);
 });
 
+t.test('an Event about a namesake in another namespace is not shown', async (t) => {
+  const api = await startTestApi(t, { withoutCache: true });
+  const { uid } = (await api.post('/api/v1/nodes', { metadata: { name: 'n' } })).json.metadata;
+  for (const [reason, about] of Object.entries({
+    kubelet: { uid: 'n' },
+    'by-uid': { namespace: 'default', uid },
+    namesake: { namespace: 'default' },
+  })) {
+    const involvedObject = { kind: 'Node', name: 'n', ...about };
+    const event = { metadata: { name: reason }, involvedObject, reason };
+    t.equal((await api.post('/api/v1/namespaces/default/events', event)).status, 201);
+  }
+  const { json } = await api.get('/keelson/v1/object?resource=nodes&name=n');
+  const reasons = (json as unknown as ObjectDetail).events.map(({ event }) => event['reason']);
+  t.same(reasons.sort(), ['by-uid', 'kubelet']);
+});
+
 t.test('an object that is written back is not dated by its first creation', async (t) => {
   const api = await startTestApi(t, { withoutCache: true });
   const key = utf8('/registry/secrets/default/s');
