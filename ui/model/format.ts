@@ -60,6 +60,16 @@ export function formatWriter({ manager, author }: Pick<Change, 'manager' | 'auth
   return [program, author?.user].filter(Boolean).join(' as ');
 }
 
+/** Each segment becomes an element, and a key may have a million separators. */
+const SEGMENTS_MAX = 50;
+
+/** Splits a key or an address after its first separators. */
+export function segmentsOf(text: string): string[] {
+  const first = text.split(/(?<=.[/:])/, SEGMENTS_MAX);
+  const rest = text.slice(first.join('').length);
+  return rest === '' ? first : [...first, rest];
+}
+
 interface EventSummary {
   readonly reason: string;
   readonly message: string;

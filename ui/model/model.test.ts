@@ -4,6 +4,7 @@ import type { LoggedRequest, Member, TreeNode } from '../../apiserver/control/in
 import { ChangeReader, changesQuery } from './change-log';
 import { clusterProblem, currentLeader, lagOf } from './cluster-health';
 import { appendToFeed, EMPTY_FEED, FEED_LIMITS } from './feed';
+import { segmentsOf } from './format';
 import { changedWords, foldLine } from './line-diff';
 import { yamlLines } from './object-yaml';
 import { podStatus } from './pod-status';
@@ -231,5 +232,14 @@ t.test('a lost quorum differs from a leader that is out of reach', (t) => {
   t.equal(clusterProblem([follower({ hasLeader: true }), down, down]), '2 members down');
   t.equal(clusterProblem([follower({ hasLeader: true, alarms: ['noSpace'] })]), 'Alarm: NOSPACE');
   t.equal(lagOf(7, [follower({ commitIndex: 8 }), follower({ commitIndex: 20 }), down]), 13);
+  t.end();
+});
+
+t.test('a key wraps after its separators, in a bounded number of segments', (t) => {
+  t.strictSame(segmentsOf('/app/host:1'), ['/app/', 'host:', '1']);
+  const key = 'a/'.repeat(100_000);
+  const segments = segmentsOf(key);
+  t.equal(segments.length, 51);
+  t.ok(segments.join('') === key, 'no part is lost');
   t.end();
 });

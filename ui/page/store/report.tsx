@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Cell, StoreReport } from '../../../apiserver/control/inspection/contract';
-import { formatBytes, formatCount, plural } from '../../model/format';
+import { formatBytes, formatCount, plural, segmentsOf } from '../../model/format';
 import { formatRoute } from '../../model/route';
 import { Lines } from '../components/code';
 import { LoadState } from '../components/states';
@@ -97,7 +97,7 @@ function content(cell: Cell, separator: string): VNode | string {
 
 /** Lets a key or an address wrap after a separator, rather than within a segment. */
 function breakable(text: string): (VNode | string)[] {
-  return text.split(/(?<=.[/:])/).flatMap((segment) => [segment, <wbr />]);
+  return segmentsOf(text).flatMap((segment) => [segment, <wbr />]);
 }
 
 /** Any value may be a secret, so only a click fetches it. Must be keyed by key and revision. */
