@@ -188,10 +188,15 @@ t.test('an object has the names that it has for `keelson history`', async (t) =>
     ['secrets db', {}, '/registry/secrets/default/db'],
     ['cm/a', { prefix: true }, 'cm/a'],
     ['app/config', { backup: 'file' }, 'app/config'],
+    ['jobs/1', { backup: 'file' }, 'jobs/1'],
+    ['web', { backup: 'file' }, 'web'],
+    ['jobs 1', { backup: 'file' }, '/registry/jobs/default/1'],
+    ['jobs/1', { ...shop, backup: 'file' }, '/registry/jobs/shop/1'],
   ] as const) {
     t.equal(await find(line, flags), wanted, line);
   }
   t.equal(s.lines[0], 'cm/a has the key /registry/configmaps/default/a.');
+  t.ok(s.lines.includes('With --backup, jobs/1 means a key. For an object, write KIND NAME.'));
   await t.rejects(find('web'), /Several .*\n {2}services\/web -n lab\n {2}services\/web -n shop$/);
   await t.rejects(find('web', { namespace: 'none' }), /^No deleted object .* "web"/);
   await t.rejects(find('gadget/a'), /^No deletion of such a key .* No resource is named "gadget"/);

@@ -13,6 +13,7 @@ type FindScope = (parts: Pick<Parts, 'pastKv' | 'say'>) => Promise<Scope>;
 /**
  * Throws for arguments that no store could resolve. Two words, or one beside `--namespace`, name an
  * object. One word alone is a key, unless the store has no trace of it and knows such an object.
+ * With a backup it is always a key, because only the backup may have that key.
  */
 export function readTarget(words: readonly string[], flags: UndeleteFlags): FindScope {
   const text = words.length === 0 ? undefined : words.join('/');
@@ -28,18 +29,20 @@ export function readTarget(words: readonly string[], flags: UndeleteFlags): Find
   const mayBeKey = words.length === 1 && namespace === undefined;
   return async ({ pastKv: kv, say }) => {
     if (mayBeKey && !(await mayMeanObject(kv, scope))) return scope;
+    if (mayBeKey && flags.backup !== undefined) {
+      say(escapeControls(`With --backup, ${text} means a key. For an object, write KIND NAME.`));
+      return scope;
+    }
     const key = await findKey(kv, scope, { kind, name, namespace });
     if (key !== undefined) {
       say(escapeControls(`${words.join(' ')} has the key ${key}.`));
       return scopeOfObject(scope, key);
     }
-    // Only the backup may have the key.
-    if (mayBeKey && flags.backup !== undefined) return scope;
     const noKey = mayBeKey ? 'No deletion of such a key was found. ' : '';
     throw new CommandError(
       kind === undefined
         ? `${noKey}No deleted object in the store's history is named "${name}". For an earlier ` +
-            'deletion, pass its key or KIND/NAME, and a --backup.'
+            'deletion, pass its key or KIND NAME, and a --backup.'
         : `${noKey}No resource is named "${kind}": use a name from \`kubectl api-resources\`. If ` +
             'its CRD was deleted, pass --crd. If that is encrypted, pass the key.',
     );
