@@ -199,7 +199,7 @@ export const SIDE_DOORS: readonly string[] = [
 
 /** For each restricted external module, the files that may import it. */
 export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
-  [/^ws$/, /^base\/node\/network\/ws-(network|link|messages|refusal)\.ts$/],
+  [/^ws$/, /^base\/node\/network\/ws-(network|link|open-links|messages|refusal)\.ts$/],
   [
     /^level$|^classic-level$/,
     /^store\/engine\/level\/(level-engine|\S+\/(prepare|snapshots|cursor|write-changes))\.ts$/,

@@ -7,7 +7,6 @@
  * dialler also requires the cluster's peer name in the server's certificate. A link exposes the
  * verified names (`peerNames`), which the layer above uses for authorization.
  */
-import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage, Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import {
@@ -19,22 +18,12 @@ import {
 import { WebSocket, WebSocketServer } from 'ws';
 import { assert } from '../../assert';
 import { browserRejection, type Origins } from '../../http/browser-guard';
-import type {
-  Acceptor,
-  CloseReason,
-  Link,
-  LinkHandler,
-  Listener,
-  Network,
-  Protocol,
-} from '../../ports/network';
-import { chainOf, checkServerName, nextExpiryMs, trustAnchors } from '../../tls';
-import { verifiedAs, withoutExpired } from '../../tls';
+import type { Acceptor, Link, LinkHandler, Listener, Network, Protocol } from '../../ports/network';
+import { nextExpiryMs, trustAnchors, withoutExpired } from '../../tls';
 import { isLoopback } from './address';
-import { checkAlternativeNames } from '../certificates/alternative-names';
 import type { ConnectionLimit } from './connection-limit';
 import { DialledLinks } from './dialled-links';
-import { isUntrusted, onDialFailure } from './handshake-failure';
+import { onDialFailure } from './handshake-failure';
 import { closerOf, createUpgradeServer, serveOrigins, type WebHandler } from './http-listener';
 import { listenOn } from './listen-on';
 import { replaceServerTls, type ServerTls } from './https-server';
@@ -45,6 +34,8 @@ import { connectAfter } from './ws-connect-after';
 import { endUnlessConnected, sendIfAllowed } from './ws-dial-request';
 import { CLOSE, WS_NETWORK_LIMITS, WsLink, type WsNetworkLimits } from './ws-link';
 import { clientAddress } from '../../client-address';
+import { OpenLinks } from './ws-open-links';
+import { serverCheckOf } from './ws-server-check';
 
 export interface WsNetworkOptions {
   readonly security:
@@ -116,11 +107,10 @@ export class WsNetwork implements Network {
   /** When the next trusted CA expires. Undefined until the CAs are first used. */
   #trustEndsMs: number | undefined;
   readonly #limits: WsNetworkLimits;
-  readonly #links = new Set<WsLink>();
+  readonly #links: OpenLinks;
   readonly #dialled = new DialledLinks();
   readonly #servers = new Set<Server>();
   readonly #traffic = new TrafficTable();
-  #pinger: NodeJS.Timeout | undefined;
 
   constructor(options: WsNetworkOptions) {
     this.#security = options.security;
@@ -136,6 +126,7 @@ export class WsNetwork implements Network {
     this.#checkDial = options.checkDial;
     this.#listenAddress = options.listenAddress;
     this.#limits = { ...WS_NETWORK_LIMITS, ...options.limits };
+    this.#links = new OpenLinks(this.#limits, this.#dialled, () => this.#dropExpired());
   }
 
   /** Bytes sent to and received from each peer so far. */
@@ -223,7 +214,7 @@ export class WsNetwork implements Network {
       }
       link.open(socket, handler);
     });
-    this.#watch(link, webSocket, handler);
+    this.#links.watch(link, webSocket, handler);
     return link;
   }
 
@@ -285,7 +276,7 @@ export class WsNetwork implements Network {
 
   #clientTls(): ConnectionOptions {
     if (this.#security.kind === 'plaintext') return {};
-    const { identity, peerName, rules } = this.#security;
+    const { identity, rules } = this.#security;
     const { certificate, key, authority } = identity;
     this.#secureContext ??= createSecureContext({
       cert: certificate,
@@ -294,21 +285,7 @@ export class WsNetwork implements Network {
       minVersion: 'TLSv1.3',
       ciphers: rules?.ciphers,
     });
-    const check: typeof checkServerName = (host, shown) => {
-      const reason = rules?.checkCertificate?.(
-        new X509Certificate(shown.raw),
-        chainOf(shown)
-          .slice(1)
-          .map((der) => new X509Certificate(der)),
-      );
-      if (reason !== undefined) return new Error(reason);
-      return (rules?.ignoresCommonName ? checkAlternativeNames : checkServerName)(host, shown);
-    };
-    return {
-      secureContext: this.#secureContext,
-      rejectUnauthorized: rules?.isServerUnverified !== true,
-      ...(peerName === undefined ? { checkServerIdentity: check } : verifiedAs(peerName, check)),
-    };
+    return { secureContext: this.#secureContext, ...serverCheckOf(this.#security) };
   }
 
   #link(webSocket: WebSocket, address: string, protocol: Protocol, limits = this.#limits): WsLink {
@@ -334,7 +311,7 @@ export class WsNetwork implements Network {
       return undefined;
     }
     link.handle(handler);
-    this.#watch(link, webSocket, handler);
+    this.#links.watch(link, webSocket, handler);
     return link;
   }
 
@@ -345,46 +322,4 @@ export class WsNetwork implements Network {
     if (peerName === undefined) return claimsSo;
     return peerNames.some((name) => name.toLowerCase() === peerName);
   }
-
-  /** Ties the end of the socket to the handler, and pings while any link lives. */
-  #watch(link: WsLink, webSocket: WebSocket, handler: LinkHandler): void {
-    this.#links.add(link);
-    this.#pinger ??= startPinger(this.#links, this.#limits, () => this.#dropExpired());
-    let failure: Error | undefined;
-    let isTold = false;
-    const tell = (reason: CloseReason): void => {
-      if (isTold) return;
-      isTold = true;
-      this.#links.delete(link);
-      this.#dialled.delete(link);
-      if (this.#links.size === 0) {
-        clearInterval(this.#pinger);
-        this.#pinger = undefined;
-      }
-      handler.onClose(reason);
-    };
-    link.onLocalClose = (reason) => queueMicrotask(() => tell(reason));
-    webSocket.on('error', (error) => (failure ??= error));
-    webSocket.once('close', (code, reason) => {
-      link.end();
-      const said = code === CLOSE.abnormal ? 'connection closed unexpectedly' : reason.toString();
-      const ending = { code, message: failure?.message ?? said };
-      tell(failure && isUntrusted(failure) ? { ...ending, isUntrusted: true } : ending);
-    });
-  }
-}
-
-/** Periodically pings idle links, and closes unresponsive ones. */
-function startPinger(
-  links: ReadonlySet<WsLink>,
-  limits: WsNetworkLimits,
-  onTick: () => void,
-): NodeJS.Timeout {
-  const timer = setInterval(() => {
-    onTick();
-    const nowMs = performance.now();
-    for (const link of links) link.checkLife(nowMs);
-  }, limits.pingIntervalMs);
-  timer.unref();
-  return timer;
 }
