@@ -66,7 +66,7 @@ export class ApiFront {
   }
 
   /** Returns a function that renews the file. */
-  writeKubeconfig(): () => void {
+  writeAdminKubeconfig(): () => void {
     const { options, paths, log } = this.#parts;
     if (options.apiservers === 0) return () => undefined;
     const access = (): ClusterAccess => ({

@@ -155,7 +155,7 @@ export class SupervisedCluster implements Cluster {
       this.#front.close();
       return undefined;
     }
-    const renewKubeconfig = this.#front.writeKubeconfig();
+    const renewKubeconfig = this.#front.writeAdminKubeconfig();
     this.#changed();
     this.#members?.watch();
     this.#watchCertificates(renewKubeconfig);

@@ -29,8 +29,8 @@ import { TrackedWatch } from './observation/tracked-watch';
 import type { ControlRoute } from './route';
 import { RouteTable } from './route-table';
 
-// eslint-disable-next-line @typescript-eslint/no-require-imports -- the bundler follows `require`
 const findings = (): typeof import('./findings') =>
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- the bundler follows `require`
   require('./findings') as typeof import('./findings');
 
 export interface ControlParts extends ControlDependencies {

@@ -202,7 +202,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
         this.#turns.end(id);
         return;
       case 'credit':
-        return this.#watches.credit(id, body.bytes);
+        this.#watches.credit(id, body.bytes);
+        return;
       case 'progress': {
         this.#watches.askProgress(id, body.watchIds);
         return;
