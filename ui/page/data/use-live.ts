@@ -1,5 +1,6 @@
 /** Keeps data current: polls, reconnects, and stops while the tab is hidden. */
 import { useEffect, useState } from 'preact/hooks';
+import { backoff } from '../../../base/backoff';
 import { RouteError } from '../../model/response';
 import { get, type Query, type Result, type RouteName } from './api';
 
@@ -20,6 +21,8 @@ interface LiveOptions {
 }
 
 const RETRY_MS = 1000;
+/** A scan that keeps failing late would otherwise load the store all the time. */
+const RETRY_MS_MAX = 30_000;
 
 /** Reruns `source` after `intervalMs`, which may be infinite. A new `key` starts from nothing. */
 export function useLive<T>(
@@ -38,6 +41,8 @@ export function useLive<T>(
     const stop = new AbortController();
     let timer: number | undefined;
     let live = current;
+    let failures = 0;
+    const retries = { first: RETRY_MS, max: Math.min(retryMs, RETRY_MS_MAX) };
     const publish = (next: Live<T>): void => {
       live = next;
       if (!stop.signal.aborted) setState({ key, live });
@@ -49,7 +54,8 @@ export function useLive<T>(
         const error = cause instanceof RouteError ? cause : new RouteError(0, String(cause));
         publish({ value: live.value, error });
       }
-      const failedMs = live.error?.isTemporary === true ? RETRY_MS : retryMs;
+      const failedMs = live.error?.isTemporary === true ? backoff(retries, failures) : retryMs;
+      failures = live.error === undefined ? 0 : failures + 1;
       const delayMs = live.error === undefined ? intervalMs : failedMs;
       if (!stop.signal.aborted && delayMs < Infinity) timer = setTimeout(() => void run(), delayMs);
     };
