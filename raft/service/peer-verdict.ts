@@ -10,6 +10,8 @@ import { delay, type Clock } from '../../base/ports/clock';
 import { describeThrown } from '../../base/thrown';
 import type { RaftSettings } from '../core';
 import { raftError } from '../errors';
+import { CLOSE_CODES } from '../transport';
+import { describeStaleIncarnation } from '../transport/peer-runs';
 import { redialMsOf } from './founders';
 import { REJECTED_FILE } from './rejected-file';
 import type { WatchedNetwork } from './watched-network';
@@ -68,7 +70,7 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
   let hasEnded = false;
   const ended = Promise.allSettled([member.ended]).then(() => (hasEnded = true));
   const isOverruled = (): boolean => {
-    if (network.isOldCopy) return true;
+    if (network.oldCopyCode !== undefined) return true;
     // A member with a log is judged afterwards, since it may still be replaying its membership.
     if (isStarting) return isNew;
     const voters = voterCount();
@@ -80,7 +82,7 @@ export function checkWithPeers(member: JudgedMember): PeerVerdict {
     const rejection = network.rejection ?? (isEmptyBesideOther ? '' : undefined);
     if (hasEnded || error !== undefined || rejection === undefined) return;
     if (isOverruled()) {
-      refuse((error = saveRejection(member, rejection)));
+      refuse((error = refuseForGood(member, rejection)));
     } else if (!isStarting && !hasData()) {
       // Emptied founders may have raised their term. Not saved: a healthy log may be unapplied.
       const hint = 'If the peer has the wrong directory, stop it and start this member again.';
@@ -119,17 +121,22 @@ async function waitForPeers(
   done.abort();
 }
 
-function saveRejection(member: JudgedMember, reason: string): Error {
-  const { directory, network, rejectedText } = member;
-  const path = `${directory}/${REJECTED_FILE}`;
-  const doubt = network.isOldCopy
-    ? ''
-    : `If the peer has the wrong directory, stop it and delete ${path}. `;
-  let message = `${rejectedText()} ${doubt}${reason}`;
+/** Unlike `saveRejection`, it writes at once: the member has not stopped voting yet. */
+function refuseForGood(member: JudgedMember, reason: string): Error {
+  const path = `${member.directory}/${REJECTED_FILE}`;
+  let message = `${describeVerdict(member, path)} ${reason}`;
   try {
     member.writeFile(REJECTED_FILE, `${message}\n`);
   } catch (error) {
     message += `. ${path} could not be written: ${describeThrown(error)}`;
   }
   return raftError('RAFT_DIRECTORY_UNUSABLE', message);
+}
+
+function describeVerdict({ network, rejectedText }: JudgedMember, path: string): string {
+  if (network.oldCopyCode === CLOSE_CODES.oldCopy) return rejectedText();
+  if (network.oldCopyCode === CLOSE_CODES.oldIncarnation) {
+    return `${describeStaleIncarnation(path)}. If it is not: ${rejectedText()}`;
+  }
+  return `${rejectedText()} If the peer has the wrong directory, stop it and delete ${path}.`;
 }

@@ -30,7 +30,7 @@ export async function requireNotRejected({ disk, directory = 'DIR' }: Options): 
   const verdict = fromUtf8(saved).trim();
   const path = `${directory}/${REJECTED_FILE}`;
   if (verdict.includes(path)) throw raftError('RAFT_DIRECTORY_UNUSABLE', verdict);
-  // A verdict on two histories says itself when the file may go.
+  // A verdict on two histories or a stale incarnation says itself when the file may go.
   const remedy = verdict.includes(`"${REJECTED_FILE}"`)
     ? `This member's file is ${path}`
     : `If all members are to go back to copies of that time, delete the file ${path}`;

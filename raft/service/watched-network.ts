@@ -9,16 +9,16 @@ import type {
   Protocol,
 } from '../../base/ports/network';
 import { CLOSE_CODES } from '../transport';
+import { OLD_COPY_CODES } from '../transport/peer-runs';
 
-const OLD_COPY: readonly number[] = [CLOSE_CODES.oldIncarnation, CLOSE_CODES.oldCopy];
-const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, ...OLD_COPY];
+const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, ...OLD_COPY_CODES];
 
 /** A network for one member. */
 export class WatchedNetwork implements Network {
   /** The last message that rejected this member's log. Empty for another founding. */
   rejection: string | undefined;
-  /** A peer has seen a later state of this very log, so the fault cannot be the peer's. */
-  isOldCopy = false;
+  /** Set once a peer has seen a later state of this very log, so the fault is not the peer's. */
+  oldCopyCode: number | undefined;
   /** A caller has claimed to be of another founding. Any program can. */
   hasMetOtherFounding = false;
   /** The addresses whose last dial ended in a rejection. */
@@ -119,7 +119,7 @@ export class WatchedNetwork implements Network {
     // A peer of another founding would reject this member too, had it been the first to notice.
     if (!isOtherFounding && (link.isClosedHere === true || !LOG_REJECTED.includes(code))) return;
     this.rejection = isOtherFounding ? '' : message;
-    this.isOldCopy ||= OLD_COPY.includes(code);
+    if (OLD_COPY_CODES.includes(code)) this.oldCopyCode = code;
     if (dialled !== undefined) this.rejecters.add(dialled);
     this.onRejection();
   }

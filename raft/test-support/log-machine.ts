@@ -50,9 +50,14 @@ export class LogMachine {
 
   /** Opens the log in a fresh process. */
   open(extra: Partial<WalOptions> = {}): Promise<Wal> {
+    return this.simulator.runUntilSettled(this.begin(extra));
+  }
+
+  /** Like `open`, but the caller runs the simulator. */
+  begin(extra: Partial<WalOptions> = {}): Promise<Wal> {
     this.process.kill();
     this.process = this.simulator.process('a');
-    const opened = openWal({
+    return openWal({
       disk: this.disk.of(this.process),
       directory: 'wal',
       clusterId: LOG_CLUSTER,
@@ -64,7 +69,6 @@ export class LogMachine {
       ...this.options,
       ...extra,
     });
-    return this.simulator.runUntilSettled(opened);
   }
 
   /** Saves and waits until it is durable. */

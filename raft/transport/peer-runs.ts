@@ -23,6 +23,9 @@ const OLD_COPY_REMEDY =
   'Put its latest directory back. If that is gone, remove the member and add a new one, or with ' +
   'self-healing, move the copy aside and start it empty';
 
+/** The close codes of a peer that has seen a later state of this very log. */
+export const OLD_COPY_CODES: readonly number[] = [CLOSE_CODES.oldIncarnation, CLOSE_CODES.oldCopy];
+
 /** A member's term, and an index up to which its log was durable in that term. */
 export interface Reach {
   readonly term: number;
@@ -105,8 +108,9 @@ export class PeerRuns implements Runs {
   }
 
   onRejected(peerId: string, { code, message }: Refusal): void {
-    if (code !== CLOSE_CODES.oldCopy && code !== CLOSE_CODES.oldIncarnation) return;
-    this.#options.onOldCopy?.(oldCopyError(`member ${peerId} has seen it further: ${message}`));
+    if (!OLD_COPY_CODES.includes(code)) return;
+    const errorOf = code === CLOSE_CODES.oldIncarnation ? staleIncarnationError : oldCopyError;
+    this.#options.onOldCopy?.(errorOf(`member ${peerId} has seen it further: ${message}`));
   }
 
   #log(text: string, peer: string, reason: string): void {
@@ -139,7 +143,25 @@ export function oldCopyError(evidence: string): Error {
   );
 }
 
-/** Whether {@link oldCopyError} has made the error. */
+/** A copy that is started often overtakes the latest directory, which must not be discarded. */
+export function describeStaleIncarnation(file: string): string {
+  return (
+    'This member has been started more often than its directory has. If this is its latest ' +
+    `directory, and those starts were on a copy, keep it: delete ${file} and restart the member, ` +
+    'until this message ends'
+  );
+}
+
+function staleIncarnationError(evidence: string): Error {
+  return raftError(
+    'RAFT_DIRECTORY_UNUSABLE',
+    `${describeStaleIncarnation('its file "rejected"')}. Otherwise it runs on an old copy, and ` +
+      `could vote twice. ${OLD_COPY_REMEDY}. The evidence is that ${evidence}`,
+    { details: { isOldCopy: true } },
+  );
+}
+
+/** Whether the error ends a member that may run on an old copy. */
 export function isOldCopyError(error: unknown): error is Error {
   return isRaftError(error) && error.details['isOldCopy'] === true;
 }

@@ -247,6 +247,28 @@ t.test('opening many times neither grows the log nor loses it', async (t) => {
   t.equal(wal.identity.incarnation, 11);
 });
 
+t.test('a crash or a power cut at any step of a start lowers no incarnation (R66)', async (t) => {
+  const machine = new Machine('incarnations');
+  let { incarnation } = (await machine.open()).identity;
+  const lowered = [];
+  for (let steps = 0, isOpen = false; !isOpen; steps++) {
+    for (const isPowerCut of [false, true]) {
+      // A peer hears of a start only once the log is open.
+      void machine.begin().then((wal) => {
+        isOpen = true;
+        ({ incarnation } = wal.identity);
+      });
+      for (let i = 0; i < steps; i++) await machine.simulator.step();
+      if (isPowerCut) machine.powerCut();
+      const next = (await machine.open()).identity.incarnation;
+      if (next <= incarnation) lowered.push({ steps, isPowerCut });
+      incarnation = next;
+      machine.powerCut();
+    }
+  }
+  t.strictSame(lowered, []);
+});
+
 t.test('close waits for the segments that are being released', async (t) => {
   const machine = new Machine('close');
   const wal = await machine.open();
