@@ -149,6 +149,8 @@ export interface ReplicaOptions {
   /** The clock of lease TTLs, if it differs from `clock`. */
   readonly leaseClock?: Clock | undefined;
   readonly logger?: Logger;
+  /** Fails a start that rebuilds its state, which waits for a peer without limit. */
+  readonly signal?: AbortSignal | undefined;
   /** Is told each step of the start that can take long. */
   readonly onStartStep?: (step: string) => void;
   /** Rejects if a sole voter's state, in that directory, does not belong to this log. */

@@ -10,6 +10,7 @@
  * so its votes and acknowledgements still hold, and entries that the snapshot lacks come from the
  * log or the leader. After a crash the corrupt state is still active, and the rebuild restarts.
  */
+import { abortable, onAbort } from '../../../base/async/abortable';
 import { delay } from '../../../base/ports/clock';
 import { hasCode } from '../../../base/error';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
@@ -116,7 +117,7 @@ async function receiveFromAny(
   log: LogExtent,
   logger: Logger,
 ): Promise<KvEngine> {
-  const { config, clock } = options;
+  const { config, clock, signal } = options;
   const peers = sourcesOf(config);
   let said = '';
   for (let requiresLeader = true; ; requiresLeader = false) {
@@ -125,6 +126,7 @@ async function receiveFromAny(
       try {
         return await receiveFrom(options, log, { address: peer.address, requiresLeader });
       } catch (error) {
+        signal?.throwIfAborted();
         // Any other error is a local fault, and fatal.
         if (!isStoreError(error)) throw error;
         reasons.push(`${peer.name}: ${error.message}`);
@@ -135,7 +137,7 @@ async function receiveFromAny(
     if (reason !== said)
       logger.warn('waiting for a healthy peer to rebuild the state from', { reason });
     said = reason;
-    await delay(clock, RETRY_MS);
+    await delay(clock, RETRY_MS, signal);
   }
 }
 
@@ -144,10 +146,10 @@ async function receiveFrom(
   log: LogExtent,
   peer: { readonly address: string; readonly requiresLeader: boolean },
 ): Promise<KvEngine> {
-  const { network, clock, config, engines, logger = nullLogger } = options;
+  const { network, clock, config, engines, signal, logger = nullLogger } = options;
   const { clusterId } = config;
   // A serializable snapshot suffices: without this member there may be no quorum to confirm one.
-  const reading = await openRemoteSnapshot({
+  const opening = openRemoteSnapshot({
     network,
     clock,
     ...peer,
@@ -155,6 +157,11 @@ async function receiveFrom(
     silenceMs: SILENCE_MS,
     withSessions: true,
   });
+  const reading = await abortable(opening, signal).catch((error: unknown) => {
+    opening.then((late) => late.close()).catch(() => undefined);
+    throw error;
+  });
+  const stopListening = onAbort(signal, () => reading.close());
   try {
     await requireSameHistory(options, log, { address: peer.address, history: reading.history });
     const engine = await engines.replaceDamaged();
@@ -168,6 +175,7 @@ async function receiveFrom(
       throw error;
     }
   } finally {
+    stopListening();
     reading.close();
   }
 }

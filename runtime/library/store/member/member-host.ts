@@ -40,8 +40,8 @@ export class MemberHost {
     return this.#wait.promise;
   }
 
-  /** Fails `open`, unless the first start is over. */
-  cancelFirstStart(): void {
+  /** Fails `open`, if that waits for peers in a first start or a rebuild. */
+  cancelOpen(): void {
     this.#cancel.abort();
   }
 

@@ -57,7 +57,10 @@ export async function startMemberThread(
     return result;
   });
   if (watch && plan.first) void followFirstStart(thread, opening, watch);
-  const identity = await opening.catch(async (error: unknown) => {
+  // The call fails only with the thread, which `opening` reports.
+  const cancel = (): void => void thread.call('cancelOpen').catch(() => undefined);
+  const stopListening = onAbort(watch?.signal, cancel);
+  const identity = await opening.finally(stopListening).catch(async (error: unknown) => {
     await exit();
     throw error;
   });
@@ -81,13 +84,8 @@ export async function startMemberThread(
 async function followFirstStart(
   thread: CallThread<MemberHost>,
   opening: Promise<unknown>,
-  { signal, onWait }: FirstStartWatch,
+  { onWait }: FirstStartWatch,
 ): Promise<void> {
-  // These calls fail only with the thread, which `opening` reports.
-  const stopListening = onAbort(
-    signal,
-    () => void thread.call('cancelFirstStart').catch(() => undefined),
-  );
   const over = new AbortController();
   void Promise.allSettled([opening]).then(() => over.abort());
   for (;;) {
@@ -95,7 +93,6 @@ async function followFirstStart(
     onWait(wait);
     if (wait === undefined) break;
   }
-  stopListening();
 }
 
 /** The failure that has stopped the member, or that of the thread itself. */

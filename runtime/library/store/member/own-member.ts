@@ -54,7 +54,7 @@ export class OwnMember {
     };
   }
 
-  /** Ends the first start, or else the member. */
+  /** Ends the start's wait for peers, or else the member. */
   async stop(): Promise<void> {
     this.#cancel.abort();
     await Promise.allSettled([this.started]);

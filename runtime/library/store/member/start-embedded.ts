@@ -33,6 +33,7 @@ const REMEDIES = {
 
 /** Follows a first start. `onWait` gets undefined at its end. */
 export interface FirstStartWatch {
+  /** Also ends the rebuild of a corrupt state. */
   readonly signal: AbortSignal;
   readonly onWait: (wait: FirstStartWait | undefined) => void;
 }
@@ -80,7 +81,7 @@ export async function startEmbedded(
         first ? { ...plan, config: held.useSync((at) => withStoredIdentity(config, at)) } : plan,
     },
     context,
-    (site, identified) => assemble(site, identified, network, context),
+    (site, identified) => assemble({ ...site, signal: watch.signal }, identified, network, context),
   );
 }
 
@@ -113,7 +114,7 @@ function storeIdentity(directory: string, name: string, identity: FirstIdentity)
 }
 
 async function assemble(
-  site: StoreSite,
+  site: StoreSite & Pick<FirstStartWatch, 'signal'>,
   plan: MemberPlan,
   network: MemberNetwork,
   context: ServiceContext,
@@ -133,6 +134,7 @@ async function assemble(
     network,
     originOf: network.originOf,
     waitsForSpace: false,
+    signal: site.signal,
     leaseClock: new ElapsedClock(),
     leaseJournal: folder?.deadlines ?? inheritedDeadlines(held.anchored),
   });
