@@ -86,8 +86,9 @@ class Scene {
     };
   }
 
-  entries(): string[] {
-    return fs.existsSync(this.directory) ? fs.readdirSync(this.directory) : [];
+  /** Undefined if the directory is missing. */
+  entries(): string[] | undefined {
+    return fs.existsSync(this.directory) ? fs.readdirSync(this.directory) : undefined;
   }
 
   async close(): Promise<void> {
@@ -150,7 +151,7 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
     await t.rejects(scene.start(), unusable(scene, locked));
     t.equal(await first.increment(), 1);
     await Promise.all([first.stop(), first.stop(), first.ended]);
-    t.notOk(scene.entries().includes('lock'));
+    t.equal(scene.entries()?.includes('lock'), false);
     t.equal(await scene.run({ hasRun: true }), 2);
   },
 
@@ -170,7 +171,8 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
     await scene.run();
     for (const names of [['wal', scene.form.state], ['.']]) {
       const putBack = scene.remove(...names);
-      const before = scene.entries();
+      // `keelson etcd` learns only under the lock that the member has run.
+      const before = scene.entries() ?? (scene.name === 'etcd' ? [] : undefined);
       const lost = /is missing.* restore|has run.* mount them|"bootstrap" is false/;
       await t.rejects(scene.start({ hasRun: true }), unusable(scene, lost), names.join());
       t.strictSame(scene.entries(), before);
@@ -192,10 +194,32 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
 
   'so does one from before several starts': oldCopy(2, /stale incarnation/),
 
+  'the latest directory is to be kept if a copy has started more often': async (t, scene) => {
+    const again = { ...scene.both, hasRun: true };
+    const [a, b] = await scene.found();
+    await a.stop();
+    const putLatest = scene.copy();
+    // Its starts reach no peer, so only the last one's count does.
+    await b.stop();
+    await (await scene.start(again)).stop();
+    const [copy] = await Promise.all([scene.start(again), scene.start({ ...again, name: 'b' })]);
+    await copy.increment();
+    await copy.stop();
+    putLatest();
+    const keep =
+      /^This member has been started more .* latest directory.* keep it: delete .*rejected/;
+    await t.rejects(scene.outcome(again), unusable(scene, keep));
+    const next = await scene.start(again).catch((error: unknown) => error);
+    t.match(next, unusable(scene, keep), 'at the next start');
+    t.match(String(next), join(scene.directory, 'rejected'));
+    t.notMatch(String(next), 'go back to copies');
+  },
+
   'a taken port leaves nothing of a first start, and all of an earlier one': async (t, scene) => {
     const address = await reserveAddress();
     await whileTaken(address, () => t.rejects(scene.start({ members: { a: address } }), /in use/));
-    t.strictSame(scene.entries(), []);
+    if (scene.name === 'etcd') t.notOk(fs.existsSync(join(scene.root, 'a')), 'no data directory');
+    else t.strictSame(scene.entries(), []);
     await scene.run();
     const own = scene.both.members['a']!;
     await whileTaken(own, () => t.rejects(scene.start({ hasRun: true }), /in use/));
@@ -216,15 +240,18 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
     scene,
   ) => {
     const waiting = t.rejects(scene.outcome(scene.both), unusable(scene, LOST));
-    const last = scene.name === 'startRaftNode' ? 'snapshot' : 'lock';
-    await pollUntil(() => scene.entries().includes(last));
+    const last = scene.name === 'startRaftNode' ? 'snapshot' : 'first-start.json';
+    const startPeer = () => scene.start({ ...scene.both, name: 'b' });
+    // A store's founder writes that file only once its peer responds.
+    const peer = last === 'snapshot' ? undefined : startPeer();
+    await pollUntil(() => scene.entries()?.includes(last) === true);
     const putBack = scene.remove('.');
     await waiting;
     t.notOk(fs.existsSync(scene.directory));
     putBack();
     fs.writeFileSync(join(scene.directory, 'lock'), 'process 1, killed\n');
-    const [a] = await scene.found();
-    t.equal(await a.increment(), 2);
+    const [a] = await Promise.all([scene.start(scene.both), peer ?? startPeer()]);
+    t.equal(await a.increment(), 1);
   },
 
   'a member whose directory is replaced stops, and leaves the new one alone': async (t, scene) => {

@@ -9,5 +9,5 @@ export type {
 } from './contract';
 export { EmbeddedMember } from './embedded-member';
 export type { EmbeddedOptions } from './options';
-export { REMEDY } from './open-directory';
+export { noMemberError, REMEDY } from './open-directory';
 export { salvageState } from './salvage';

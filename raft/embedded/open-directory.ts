@@ -81,14 +81,17 @@ async function readAgreedLogs(disk: Disk): Promise<LogMarks | undefined> {
   return areLogMarks(logs) ? logs : undefined;
 }
 
+/** The error for a member that must exist, and has no data. */
+export function noMemberError(options: Pick<EmbeddedOptions, 'directory'>): Error {
+  const reason = 'it holds no member, and "bootstrap" is false. Pass true to found a cluster';
+  return unusable(options, `${reason}. Otherwise the data is lost. ${REMEDY}`);
+}
+
 async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory> {
   const { disk } = options;
   const names = await disk.list('');
   if (await hasRun(options, names)) throw unusable(options, `its snapshot is missing. ${REMEDY}`);
-  if (options.mustExist === true) {
-    const reason = 'it holds no member, and "bootstrap" is false. Pass true to found a cluster';
-    throw unusable(options, `${reason}. Otherwise the data is lost. ${REMEDY}`);
-  }
+  if (options.mustExist === true) throw noMemberError(options);
   const stranger = names.find((name) => !BEFORE_FIRST_SNAPSHOT.test(name));
   if (stranger !== undefined) {
     throw unusable(options, `a new member needs an empty directory, but it has "${stranger}"`);

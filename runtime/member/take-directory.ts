@@ -7,7 +7,8 @@ import { HeldDirectory } from '../../base/node/disk/held-directory';
 import { RealDisk, type RealDiskOptions } from '../../base/node/disk/real-disk';
 import { delay, type Clock } from '../../base/ports/clock';
 import type { DirectoryLock } from '../../base/ports/disk';
-import { atOwnPath, confirmOwnPath, ownDirectory } from '../../setup/data-dir/own-directories';
+import { describeUncreatable } from '../../setup/data-dir/data-directory';
+import { confirmOwnPath, ownDirectory, useOwnPath } from '../../setup/data-dir/own-directories';
 import type { Defer } from '../service';
 
 const LOCK_RETRY_MS = 50;
@@ -61,11 +62,11 @@ export async function takeDirectory(
 
 async function createDirectory(directory: string): Promise<void> {
   try {
-    await atOwnPath(directory, makeDirectory);
+    await useOwnPath(directory, makeDirectory);
   } catch (error) {
     // The error keeps its code, which programs may test.
     if (error instanceof Error && systemCode(error)?.startsWith('E') === true) {
-      error.message = `Cannot create directory ${directory}: ${error.message}`;
+      error.message = describeUncreatable(directory, error);
     }
     throw error;
   }

@@ -121,16 +121,19 @@ export function makePrivateDirectory(path: string): void {
     atOwnPath(path, makeDirectorySync);
   } catch (error) {
     if (hasCode(error, 'DIRECTORY_LOST')) throw error;
-    throw new CommandError(
-      `Cannot create directory ${path}: ${(error as Error).message}. Use a different directory.`,
-    );
+    throw new CommandError(describeUncreatable(path, error as Error));
   }
 }
 
-/** Holds a directory, which it makes if it is missing. With `expectedId` it must be that one. */
-export function holdDirectory(path: string, expectedId?: string): HeldDirectory {
-  if (expectedId === undefined) makePrivateDirectory(path);
-  const held = HeldDirectory.hold(path, expectedId);
+/** The message for a directory that cannot be created. */
+export function describeUncreatable(path: string, cause: Error): string {
+  return `Cannot create directory ${path}: ${cause.message}. Use a different directory.`;
+}
+
+/** Holds a directory, which it makes if it is missing. */
+export function holdDirectory(path: string): HeldDirectory {
+  makePrivateDirectory(path);
+  const held = HeldDirectory.hold(path);
   try {
     // It must be inside the directory that this thread has locked, if its path is.
     confirmOwnPath(path);

@@ -44,6 +44,14 @@ export function atOwnPath<T>(path: string, work: (anchored: string) => T): T {
   return owner.useSync((anchored) => work(anchored + whole.slice(owner.path.length)));
 }
 
+/** Like {@link atOwnPath}, for work that is asynchronous. */
+export function useOwnPath<T>(path: string, work: (anchored: string) => Promise<T>): Promise<T> {
+  const whole = resolve(path);
+  const owner = ownerOf(whole);
+  if (owner === undefined) return work(path);
+  return owner.use((anchored) => work(anchored + whole.slice(owner.path.length)));
+}
+
 /** Like {@link atOwnPath} for cleaning up, which is left out after a loss. */
 export function unlessLost(path: string, work: (anchored: string) => void): void {
   if (ownerOf(resolve(path))?.loss() === undefined) atOwnPath(path, work);

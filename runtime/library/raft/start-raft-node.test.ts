@@ -68,6 +68,17 @@ async function issuer() {
   };
 }
 
+t.test('a stop after the directory is deleted warns once', async (t) => {
+  const { root, start } = await setUp(t, ['a']);
+  const warnings: string[] = [];
+  const logger = { ...nullLogger, warn: (message: string) => void warnings.push(message) };
+  const node = await start('a', { logger, profile: 'up' });
+  await node.propose(1);
+  rmSync(join(root, 'a'), { recursive: true });
+  await node.stop();
+  t.equal(warnings.filter((each) => each === 'the member has stopped').length, 1);
+});
+
 t.test('over TLS, a member joins by snapshot and a foreign CA stays out', async (t) => {
   const { members, start } = await setUp(t, ['a', 'b', 'c']);
   const issue = await issuer();

@@ -1,4 +1,5 @@
 /** Runs a member of a program's own Raft cluster on the real clock, disk and network. */
+import { stat } from 'node:fs/promises';
 import {
   BOOLEAN,
   checkArgument,
@@ -9,11 +10,13 @@ import {
 import { prepareRejections } from '../../../base/async/rejections';
 import { ConnectionLimit, RealClock, systemRandom } from '../../../base/node';
 import { explainDenial } from '../../../base/node/disk/denial';
+import { systemCode } from '../../../base/node/errors';
 import { libraryLogger } from '../../../base/node/log/library-logger';
 import type { Network } from '../../../base/ports/network';
 import { RAFT_LIMITS, RAFT_PROFILES, toMemberId, type MemberId } from '../../../raft';
 import {
   EmbeddedMember,
+  noMemberError,
   REMEDY,
   type EmbeddedOptions,
   type ProposeOptions,
@@ -54,14 +57,26 @@ export async function startRaftNode<Command, Result, State>(
   const parts = { connections: new ConnectionLimit(settings), logger };
   const network = openNetwork('startRaftNode', options, [options.id], parts);
   const form = { ...claimOf(options.directory), undoes: 'raft' } as const;
+  // Before the directory is created: one that is moved back would end up inside it.
+  if (settings.mustExist === true && (await isMissing(form.directory))) throw noMemberError(form);
   const started = await startMember(form, settings, async (site) => {
     warnOfEmptyStart(options, logger);
     return { member: await openMember(site, settings, network) };
   }).catch(fail);
-  const close = (): Promise<void> => closeMember(started, logger, 'the member has stopped');
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> =>
+    (closing ??= closeMember(started, logger, 'the member has stopped'));
   const checked = checkedMember(started.member, options, close);
   prepareRejections(checked, REQUESTS, () => settings.clock);
   return checked as RaftMember<Command, Result>;
+}
+
+/** False if the path cannot be searched, which the start explains. */
+function isMissing(path: string): Promise<boolean> {
+  return stat(path).then(
+    () => false,
+    (error: unknown) => systemCode(error) === 'ENOENT',
+  );
 }
 
 function fail(error: unknown): never {
