@@ -279,9 +279,10 @@ t.test('a member does not campaign while a snapshot is pending (R10, R43)', (t) 
 });
 
 /** ONE leads three voters; FOUR starts without a configuration and is added as a learner. */
-function withJoiner(): CoreNetwork {
+function withJoiner(isStrictReconfigOn = true): CoreNetwork {
   const initial = new Map([[FOUR, { confState: NONE }]]);
-  const network = new CoreNetwork({ ids: memberIds(3), settings: TIMING, initial });
+  const settings = { ...TIMING, isStrictReconfigOn };
+  const network = new CoreNetwork({ ids: memberIds(3), settings, initial });
   network.campaign(ONE);
   network.propose(ONE, 'a');
   network.tickAll(3);
@@ -305,28 +306,26 @@ t.test('a joiner starts from a snapshot, even if the log is complete (R42)', (t)
   t.end();
 });
 
-t.test('a joiner grants votes and never campaigns (R9, R10, R42)', (t) => {
-  const network = withJoiner();
-  network.tick(FOUR, 500);
-  t.match(network.status(FOUR), { role: 'follower', term: 0 });
-  network.stepInto({
-    kind: 'requestVote',
-    from: TWO,
-    to: FOUR,
-    term: 9 as Term,
-    lastIndex: 3 as Index,
-    lastTerm: 1 as Term,
-    isTransfer: false,
-    commitIndex: 0 as Index,
-    commitTerm: 0 as Term,
-  });
-  network.run();
-  t.ok(
-    network.sent.some(
-      (message) =>
-        message.kind === 'requestVoteResponse' && message.from === FOUR && message.isGranted,
-    ),
-  );
+t.test('a joiner never campaigns, and votes only if it can be a voter (R9, R10, R42, R66)', (t) => {
+  for (const isStrict of [false, true]) {
+    const network = withJoiner(isStrict);
+    network.tick(FOUR, 500);
+    t.match(network.status(FOUR), { role: 'follower', term: 0 });
+    network.stepInto({
+      kind: 'requestVote',
+      from: TWO,
+      to: FOUR,
+      term: 9 as Term,
+      lastIndex: 3 as Index,
+      lastTerm: 1 as Term,
+      isTransfer: false,
+      commitIndex: 0 as Index,
+      commitTerm: 0 as Term,
+    });
+    network.run();
+    const responses = network.sent.filter(ofKind('requestVoteResponse', { from: FOUR }));
+    t.match(responses, [{ isGranted: !isStrict }], 'a strict leader promotes none without a log');
+  }
   t.end();
 });
 

@@ -283,6 +283,8 @@ t.test('three members share a store, and one that lost its disk is replaced', as
 
   rmSync(directory, { recursive: true });
   await t.rejects(open('c'), /already started once, but .* has no data.* memberRemove/);
+  const rejoining = openStore({ ...memberOptions(root, 'c', members), join: true });
+  await t.rejects(rejoining, /already started once, but .* has no data.* memberRemove/);
   await a.memberRemove(memberId);
   const joining = { a: members['a'] ?? '', b: members['b'] ?? '', d: spare };
   await using d = await openStore({ ...memberOptions(root, 'd', joining), join: true });

@@ -56,6 +56,8 @@ function running(
   return { listed, status, list: { memberId, leaderId, term, lastIndex: 5, members: infos } };
 }
 
+const current = (peer: RunningPeer): RunningPeer => ({ ...peer, isCurrent: true });
+
 const NO_ELECTION = { term: 0, appliedIndex: 0, leaderId: undefined };
 const NO_LEADER = { leaderId: undefined };
 
@@ -190,7 +192,7 @@ t.test('a member joins only the cluster that its settings describe', (t) => {
   const joins = (changes: Changes, members = [B], own: Partial<EmptyMember> = {}) => {
     const peer = running(B, { clusterId: 'other', token: 'blue', ...changes }, members);
     const kinds = (['heal', 'join'] as const).map((intent) =>
-      kindOf([peer, silent(C)], { intent, ...own }),
+      kindOf([current(peer), silent(C)], { intent, ...own }),
     );
     t.equal(kinds[0] === 'replace', kinds[1] === 'join');
     return kinds[0] === 'replace';
@@ -210,7 +212,8 @@ t.test('a member joins only the cluster that its settings describe', (t) => {
   t.ok(joins({ token: '' }, [B], unnamed), 'neither has a token');
   t.ok(joins({ token: '' }, [B], { healingClusterId: 'other' }), 'it has removed its former ID');
   const fits = (members: MemberAddress[], own: Partial<EmptyMember> = unnamed, token = '') =>
-    kindOf([running(B, { clusterId: 'other', token }, members), silent(C)], own) !== 'wait';
+    kindOf([current(running(B, { clusterId: 'other', token }, members)), silent(C)], own) !==
+    'wait';
   t.notOk(fits([B], unnamed, 'red'), 'only the cluster has a token, and it lacks the member');
   t.ok(fits([B], { ...unnamed, intent: 'join' }, 'red'), 'which may still be told to join');
   t.ok(fits([B, C, D]), 'the settings lack a member');
@@ -222,6 +225,19 @@ t.test('a member joins only the cluster that its settings describe', (t) => {
   const neighbour = running(C, { clusterId: 'other', name: 'x', term: 9, leaderId: 'c' });
   t.match(decision([running(B), neighbour]), { kind: 'replace', leaderAddress: 'b:1' });
   t.match(decision([silent(B), neighbour]), { reason: /c:1 belongs to another cluster, other/ });
+  t.end();
+});
+
+t.test('a joiner takes only an ID that a quorum has never seen', (t) => {
+  const memberId = founderIdOf('own', 'a');
+  const listing = (logId: string | undefined, changes: Changes = {}) =>
+    running(B, changes, [{ ...A, memberId, logId }, B, C]);
+  const joining = (...reports: PeerReport[]) => decision(reports, { intent: 'join' });
+  const hasRun = { kind: 'stop', reason: /already started once.*Replace it/ };
+  t.equal(joining(current(listing(undefined)), silent(C)).kind, 'join');
+  t.equal(joining(listing(undefined), silent(C)).kind, 'wait', 'the list may be old');
+  t.match(joining(listing('1'), silent(C)), hasRun);
+  t.match(joining(current(listing(undefined, { logs: [`${memberId}=1`] })), silent(C)), hasRun);
   t.end();
 });
 
@@ -259,7 +275,7 @@ t.test('a healer without a token replaces no member that had one', (t) => {
 t.test('a member does not choose between two clusters, or two foundings', (t) => {
   const b = running(B, { logs: ['b=1', 'c=1'], revision: 7, keys: 3 });
   for (const intent of ['heal', 'join'] as const) {
-    const beside = (changes: Changes) => decision([b, running(C, changes)], { intent });
+    const beside = (changes: Changes) => decision([current(b), running(C, changes)], { intent });
     t.not(beside({ logs: ['b=1'] }).kind, 'wait');
     t.match(beside({ clusterId: 'other' }), { kind: 'wait', reason: /different clusters/ });
     t.match(beside({ logs: ['c=2'], keys: 0 }), {

@@ -7,6 +7,7 @@ import { sharesHost } from '../../../base/peer-address';
 import { describeMissingFounders } from '../../../raft/service';
 import { compareFoundings, describeSize, markIn, TWO_FOUNDINGS_REMEDY } from '../../founding';
 import type { MemberAddress, MemberList } from '../../membership';
+import { founderIdOf } from '../membership/founder-id';
 import { decideFounding, isEmpty } from './founders';
 import { describeLossRemedy } from './loss-remedy';
 import { missingToken, whyForeign } from './own-cluster';
@@ -127,6 +128,7 @@ function adoptionAt(own: EmptyMember, peer: RunningPeer): Decision {
   return { kind: 'stop', reason: hasRun(own, entry) };
 }
 
+/** A joiner's ID follows from its name, so it too must never have run. */
 function decideJoin(own: EmptyMember, reports: readonly PeerReport[]): Decision {
   const peers = ownPeers(own, reports);
   const dispute = disputeAmong(peers);
@@ -134,7 +136,17 @@ function decideJoin(own: EmptyMember, reports: readonly PeerReport[]): Decision 
   if (peer === undefined || dispute !== undefined) {
     return { kind: 'wait', reason: dispute ?? describeAll(own, reports) };
   }
-  return { kind: 'join', clusterId: peer.status.clusterId };
+  const { clusterId } = peer.status;
+  const memberId = founderIdOf(clusterId, own.name);
+  for (const each of peers) {
+    const entry = each.list.members.find((member) => member.memberId === memberId);
+    if (entry === undefined) continue;
+    const agreed = each.list.term > 0 ? markIn(logsOf(each), memberId) : undefined;
+    if ((entry.logId ?? agreed) !== undefined) return { kind: 'stop', reason: hasRun(own, entry) };
+  }
+  // Any other list may be from before this member's earlier life.
+  if (peers.some(({ isCurrent }) => isCurrent === true)) return { kind: 'join', clusterId };
+  return { kind: 'wait', reason: describeAll(own, reports) };
 }
 
 function decideHealing(own: EmptyMember, view: View): Decision {

@@ -247,7 +247,8 @@ class FirstStart {
     let report = await (intent === 'adopt'
       ? this.#ask.currentReport(listed)
       : this.#ask.report(listed));
-    if (intent === 'found' && this.#mayStartLate(report)) {
+    const mayJoin = intent === 'join' && report.list?.leaderId !== undefined;
+    if (mayJoin || (intent === 'found' && this.#mayStartLate(report))) {
       const current = await this.#ask.currentReport(listed);
       if (current.list !== undefined) report = current;
     }
