@@ -196,6 +196,29 @@ t.test('a second `..` does not read a deep object again for each level', (t) => 
   t.end();
 });
 
+t.test('the paths of a row share a budget, beyond which its cells are empty', (t) => {
+  const column = { name: 'A', type: 'string', format: '', description: '', priority: 0 };
+  const big = Array.from({ length: 20_000 }, (_, index) => ({ t: index }));
+  const spec = { big, texts: ['a'.repeat(500_000)], last: 'z' };
+  const rowsOf = (...paths: string[]) => {
+    const printer = customPrinter(paths.map((jsonPath) => ({ ...column, jsonPath })));
+    return () => printer.cells({ metadata: { name: 'a' }, spec }, 0).slice(1);
+  };
+  const ordinary = rowsOf('..t', '.spec.big[*].t', '.spec.big[?(@.t==7)].t', '.spec.last');
+  for (let row = 0; row < 3; row++) t.strictSame(ordinary(), ['0', '0', '7', 'z']);
+  for (const [path, columns] of [
+    [`.spec.big[${'*,'.repeat(200)}*]..t`, 1],
+    [`.spec.big[*][${"'x',".repeat(200)}'x']`, 1],
+    ['..x', 30],
+    ['.spec.big[?(@.t<0)]', 30],
+    ['.spec.texts[?(@<@)]', 1_000],
+  ] as const) {
+    const cells = rowsOf('.spec.last', ...Array<string>(columns).fill(path), '.spec.last')();
+    t.strictSame([cells[0], cells.at(-1)], ['z', null], path.slice(0, 20));
+  }
+  t.end();
+});
+
 t.test('a cell of the type string has the text that Go prints', (t) => {
   const column = { name: 'A', type: 'string', format: '', description: '', priority: 0 };
   const printer = customPrinter([{ ...column, jsonPath: '.spec' }]);

@@ -20,9 +20,10 @@ import {
   type Slice,
   type Step,
 } from './json-path-syntax';
+import { OutOfSteps, PathBudget } from './path-budget';
 
-/** Selects values in a value. It repeats none more than once. */
-export type JsonPath = (value: Json) => readonly Json[];
+/** Selects values in a value, or none beyond the budget. It repeats none more than once. */
+export type JsonPath = (value: Json, budget?: PathBudget) => readonly Json[];
 
 type Values = readonly Json[];
 
@@ -34,10 +35,16 @@ export function parseJsonPath(text: string): JsonPath | undefined {
   const paths = text.length > pathLengthMax ? undefined : parsePaths(text);
   if (paths === undefined) return undefined;
   const [first, ...others] = paths;
-  return (value) =>
-    others.some((path) => select(path, [value]) === undefined)
-      ? []
-      : (select(first, [value]) ?? []);
+  return (value, budget = new PathBudget()) => {
+    if (budget.isSpent) return [];
+    try {
+      if (others.some((path) => select(path, [value], budget) === undefined)) return [];
+      return select(first, [value], budget) ?? [];
+    } catch (error) {
+      if (error instanceof OutOfSteps) return [];
+      throw error;
+    }
+  };
 }
 
 /** A number as Go holds it: an int64 as a bigint, and any other as a float. */
@@ -48,17 +55,24 @@ export function goNumberOf(value: Json): bigint | number | undefined {
 }
 
 /** Undefined if a step fails. */
-function select(path: Path, start: Values): Values | undefined {
-  const { values, hasFailed } = follow(path, start);
+function select(path: Path, start: Values, budget: PathBudget): Values | undefined {
+  const { values, hasFailed } = follow(path, start, budget);
   return hasFailed ? undefined : values;
 }
 
 /** After a failure, the values are those that the failed step was given. */
-function follow(path: Path, start: Values): { values: Values; hasFailed: boolean } {
+function follow(
+  path: Path,
+  start: Values,
+  budget: PathBudget,
+): { values: Values; hasFailed: boolean } {
+  budget.spend(1);
   let values = start;
   for (const step of path) {
-    const next = apply(step, values);
+    budget.spend(1 + values.length);
+    const next = apply(step, values, budget);
     if (next === undefined) return { values, hasFailed: true };
+    for (const value of next) budget.spendOn(value);
     values = withoutRepeats(next);
   }
   return { values, hasFailed: false };
@@ -79,14 +93,14 @@ function firstTwice(): (value: Json) => boolean {
   };
 }
 
-function apply(step: Step, values: Values): Values | undefined {
+function apply(step: Step, values: Values, budget: PathBudget): Values | undefined {
   switch (step.kind) {
     case 'field':
       return values.flatMap((value) => fieldOf(value, step.name));
     case 'children':
       return values.flatMap(childrenOf);
     case 'descendants':
-      return parentsIn(values);
+      return parentsIn(values, budget);
     case 'word':
       return undefined;
     case 'literal':
@@ -95,13 +109,17 @@ function apply(step: Step, values: Values): Values | undefined {
       return sliced(step, values);
     case 'union': {
       const isWanted = firstTwice();
-      const parts = step.parts.map((part) => select(part, values)?.filter(isWanted));
+      const parts = step.parts.map((part) => select(part, values, budget)?.filter(isWanted));
       return parts.every((part) => part !== undefined) ? parts.flat() : undefined;
     }
     case 'exists':
-      return filtered(values, (item) => follow(step.path, [item]).values.length > 0);
+      return filtered(
+        values,
+        budget,
+        (item) => follow(step.path, [item], budget).values.length > 0,
+      );
     case 'comparison':
-      return filtered(values, (item) => holds(step, item));
+      return filtered(values, budget, (item) => holds(step, item, budget));
   }
 }
 
@@ -122,10 +140,11 @@ function childrenOf(value: Json): Values {
  * The values and all within them, without those that have no children. After an earlier `..` they
  * contain each other, so a repeat is not entered.
  */
-function parentsIn(values: Values): Values {
+function parentsIn(values: Values, budget: PathBudget): Values {
   const found: Json[] = [];
   const isWanted = firstTwice();
   const visit = (value: Json): void => {
+    budget.spendOn(value);
     const children = isWanted(value) ? childrenOf(value) : [];
     if (children.length > 0) found.push(value);
     children.forEach(visit);
@@ -150,11 +169,16 @@ function sliced({ start, end, stride }: Slice, values: Values): Values | undefin
   return found;
 }
 
-function filtered(values: Values, keeps: (item: Json) => boolean | undefined): Values | undefined {
+function filtered(
+  values: Values,
+  budget: PathBudget,
+  keeps: (item: Json) => boolean | undefined,
+): Values | undefined {
   const found: Json[] = [];
   for (const list of values) {
     if (!isJsonArray(list)) return undefined;
     for (const item of list) {
+      budget.spendOn(item);
       const isKept = keeps(item);
       if (isKept === undefined) return undefined;
       if (isKept) found.push(item);
@@ -164,10 +188,14 @@ function filtered(values: Values, keeps: (item: Json) => boolean | undefined): V
 }
 
 /** False if a side selects nothing, and undefined if it fails or selects several values. */
-function holds({ left, operator, right }: Comparison, item: Json): boolean | undefined {
+function holds(
+  { left, operator, right }: Comparison,
+  item: Json,
+  budget: PathBudget,
+): boolean | undefined {
   const sides: Json[] = [];
   for (const path of [left, right]) {
-    const found = select(path, [item]);
+    const found = select(path, [item], budget);
     if (found === undefined || found.length > 1) return undefined;
     if (found.length === 0) return false;
     sides.push(...found);

@@ -13,6 +13,7 @@ import { humanDuration, parseTime } from '../../machinery/time';
 import { escapeLikeGo } from '../../schema';
 import type { PrinterColumn } from './definition';
 import { goNumberOf, parseJsonPath, type JsonPath } from './json-path';
+import { PathBudget } from './path-budget';
 
 const nameColumn: TableColumn = {
   name: 'Name',
@@ -43,10 +44,12 @@ export function customPrinter(columns: readonly PrinterColumn[]): TablePrinter {
   return {
     columns: [nameColumn, ...readable.map(({ column }) => tableColumn(column))],
     cells(object, nowMs): TableCells {
+      const budget = new PathBudget();
       // Thousands of columns can each show the whole object.
       let length = 0;
       const cells = readable.map(({ column, path }) => {
-        const cell = length > OBJECT_TEXT_MAX ? null : cellOf(column.type, path(object)[0], nowMs);
+        if (length > OBJECT_TEXT_MAX) return null;
+        const cell = cellOf(column.type, path(object, budget)[0], nowMs);
         if (typeof cell === 'string') length += cell.length;
         return cell;
       });
