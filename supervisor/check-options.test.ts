@@ -85,6 +85,42 @@ t.test('every accepted spelling of Secrets encrypts them', (t) => {
   t.end();
 });
 
+t.test('empty YAML documents do not count, and a second one is never ignored in silence', (t) => {
+  const type = (kind: string) => `apiVersion: apiserver.config.k8s.io/v1\nkind: ${kind}`;
+  const security =
+    '{apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration}';
+  const admission = (source: string) =>
+    `${type('AdmissionConfiguration')}\nplugins: [{name: PodSecurity, ${source}}]`;
+  const webhook =
+    'clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]\n' +
+    'contexts: [{name: c, context: {cluster: c}}]\ncurrent-context: c';
+  const warningsOf = (name: string, text: string): string[] => {
+    const warnings: string[] = [];
+    const options = { auditLogMaxsize: 1, auditLogMaxbackup: 0, [name]: file(text) };
+    checkApiFiles(options, (message) => warnings.push(message));
+    return warnings;
+  };
+  const second = /file-\d+: line \d: a second YAML document has no effect/;
+  for (const [name, text] of Object.entries({
+    admissionControlConfigFile: admission(`configuration: ${security}`),
+    auditPolicyFile: policy('verbs: [get]'),
+    encryptionProviderConfig: encryption(['secrets']),
+    authenticationConfig: type('AuthenticationConfiguration'),
+    authenticationTokenWebhookConfigFile: webhook,
+  })) {
+    t.strictSame(warningsOf(name, `---\n# hdr\n---\n${text}\n--- # end\n\n...\n`), [], name);
+    for (const rest of [`---\n${text}`, '--- {a: [', '...\na: 1', '---\r\n---\r\na: 1']) {
+      const check = () => warningsOf(name, `${text}\n${rest}`);
+      if (name === 'admissionControlConfigFile') t.throws(check, second);
+      else t.match(check(), [second], name);
+    }
+  }
+  const outer = admission(`path: ${file(`${security}\n---\n${security}`)}`);
+  t.throws(() => warningsOf('admissionControlConfigFile', outer), /line 3: a second YAML/);
+  t.throws(() => warningsOf('auditPolicyFile', '---\n---\na: b: c'), /yaml: line 3/);
+  t.end();
+});
+
 t.test('an audit policy may be UTF-16', (t) => {
   const auditPolicyFile = file(utf16(policy('resources: [{group: "*"}]')));
   const log = { auditLogPath: 'unused', auditLogMaxsize: 1, auditLogMaxbackup: 0 };

@@ -15,7 +15,7 @@ import {
 import { textAt } from './fields';
 import { isJsonArray, isJsonObject } from './json';
 import type { Json, JsonObject } from './object';
-import { parseYaml } from './yaml';
+import { firstDocumentOf, parseYaml } from './yaml';
 
 const OVERRIDDEN_MERGE =
   'Kubernetes allows no key to override one from a merge (<<). ' +
@@ -41,6 +41,8 @@ export interface Reading {
   readonly warn?: Warn | undefined;
   /** Warns of unknown and repeated fields, instead of rejecting them. The last value counts. */
   readonly isLenient?: boolean;
+  /** Rejects a second document, instead of warning that it is ignored. */
+  readonly rejectsSecondDocument?: boolean;
   readonly bytesMax?: number;
 }
 
@@ -176,10 +178,18 @@ function unknownField(path: string): string {
   return `unknown field ${JSON.stringify(path.replace(/([:=\s]).+/s, '$1…'))}`;
 }
 
-/** Parses a file. Throws a {@link ConfigError}. */
+/** Parses a file's first document that is not empty. Throws a {@link ConfigError}. */
 export function readConfig(text: string, reading: Reading): ConfigField {
-  const parsed = parseYaml(utf8(text), reading.bytesMax);
+  const { text: first, secondLine } = firstDocumentOf(text);
+  const parsed = parseYaml(utf8(first), reading.bytesMax);
   if (parsed.kind === 'invalid') throw new ConfigError(parsed.message);
+  if (secondLine !== undefined) {
+    const problem =
+      `line ${secondLine}: a second YAML document has no effect: ` +
+      'merge it into the first, or remove it';
+    if (reading.rejectsSecondDocument === true) throw new ConfigError(problem);
+    reading.warn?.(problem);
+  }
   const repeated = parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`);
   // Beside the repeated keys, these include those that a merge sets as well.
   const { duplicateErrors = [] } = parsed;

@@ -68,7 +68,9 @@ export function checkApiFiles(
   warn?: Warn,
 ): void {
   const { encryptionProviderConfig: file } = options;
-  if (file !== undefined) loadConfigFile('encryption configuration', file, parseEncryptionFile);
+  if (file !== undefined) {
+    loadConfigFile('encryption configuration', file, parseEncryptionFile, warn);
+  }
   loadAuditPolicy(options, warn);
   loadTokens(options.tokenFile, warn);
   loadAdmissionConfig(options, warn);

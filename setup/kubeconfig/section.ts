@@ -1,7 +1,7 @@
 /** Typed access to a kubeconfig. A value of the wrong type is an error, as it is in client-go. */
 import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
 import type { Json, JsonObject } from '../../apiserver/machinery/object';
-import { parseYaml } from '../../apiserver/machinery/yaml';
+import { firstDocumentOf, parseYaml } from '../../apiserver/machinery/yaml';
 import { utf8 } from '../../base/encoding/bytes';
 
 /** What `kubectl config view` prints in place of a secret. */
@@ -9,7 +9,7 @@ const REDACTIONS = ['DATA+OMITTED', 'REDACTED'];
 
 /** Reads the first document by Kubernetes' YAML rules. Of a repeated key the last value counts. */
 export function parseSection(text: string): Section {
-  const parsed = parseYaml(utf8(text), Infinity);
+  const parsed = parseYaml(utf8(firstDocumentOf(text).text), Infinity);
   if (parsed.kind === 'invalid') throw new Error(parsed.message.replace(/^yaml: /, ''));
   return new Section(parsed.value, '');
 }
