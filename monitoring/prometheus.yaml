@@ -10,6 +10,8 @@ scrape_configs:
   - job_name: keelson
     file_sd_configs:
       - files: [targets.json]
+        # A restore replaces the folder, which ends Prometheus' watch of it.
+        refresh_interval: 10s
     tls_config:
       ca_file: ca.crt
       cert_file: client.pem

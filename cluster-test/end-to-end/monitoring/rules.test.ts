@@ -1,8 +1,9 @@
 /** promtool accepts the shipped files, and evaluates the rules with their real durations. */
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { LOCAL_DEFAULTS } from '../../../setup/settings/cluster-options';
 import { prepareCluster } from '../../../supervisor/start-cluster';
 import { dataPaths } from '../../../setup/data-dir/data-directory';
@@ -92,6 +93,14 @@ function promtool(t: Test, ...args: string[]): void {
   const { status, stdout, stderr } = spawnSync('promtool', args, { encoding: 'utf8' });
   t.equal(status, 0, args.slice(0, 2).join(' '), { output: stdout + stderr });
 }
+
+t.test('Prometheus looks for a replaced folder more often than it scrapes', (t) => {
+  t.match(parse(readFileSync(join(SHIPPED, 'prometheus.yaml'), 'utf8')), {
+    global: { scrape_interval: /^15s$/ },
+    scrape_configs: [{ file_sd_configs: [{ refresh_interval: /^10s$/ }] }],
+  });
+  t.end();
+});
 
 t.test('the configuration and its rules are valid', { skip }, async (t) => {
   const paths = dataPaths(t.testdir());
