@@ -22,6 +22,8 @@ export interface KeptClients extends Pick<ClusterFile, 'ports'> {
   readonly memberCount: number;
   readonly notes: readonly string[];
   readonly warnings: readonly string[];
+  /** Whether a setting names a file that is missing. */
+  readonly lacksFiles: boolean;
   /** Writes the credentials and the settings into a new directory. */
   writeTo(paths: DataPaths): void;
 }
@@ -56,6 +58,7 @@ export async function readKeptClients(directory: string, nowMs: number): Promise
     memberCount: cluster?.members.length ?? 0,
     ...(cluster?.ports && { ports: cluster.ports }),
     notes: settings.notes,
+    lacksFiles: settings.lacksFiles,
     warnings: [...rotationWarnings(old), ...settings.warnings, ...(cluster ? [] : [unknown])],
     writeTo: (paths) => {
       ensureGitIgnore(paths, { members: [] });

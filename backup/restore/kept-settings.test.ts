@@ -79,3 +79,43 @@ t.test('backups stay on their volume, and a file that can name others stays', (t
   t.match(warnings, [/webhook-config-file still points into/]);
   t.end();
 });
+
+t.test('each missing file is named, with the place where it belongs', (t) => {
+  const { at, write, restore } = open(t);
+  write({ 'audit-policy-file': '../old-2/policy', 'backup-dir': at('absent') });
+  t.has(restore(), { lacksFiles: false });
+  write({
+    'encryption-provider-config': at('keys'),
+    'token-file': '../tokens',
+    'authorization-webhook-config-file': 'absent',
+  });
+  renameSync(at('old', SETTINGS_FILE), at('old', 'conf', SETTINGS_FILE));
+  t.match(restore('old/conf'), {
+    lacksFiles: true,
+    warnings: [
+      `encryption-provider-config names ${at('keys')}, which is missing. Put it back there before ` +
+        `the start: ${at('old', 'conf', 'keys')} may be a copy`,
+      `token-file names ${at('tokens')}, which is missing. Put it back there before the start.`,
+      /webhook-config-file now names absent in the new directory.* is missing, so put it there/,
+    ],
+  });
+  t.end();
+});
+
+t.test('an admission configuration is copied, unless it names another file', (t) => {
+  const { at, write, restore } = open(t);
+  const text = (source: string): string =>
+    '{apiVersion: apiserver.config.k8s.io/v1, kind: AdmissionConfiguration, ' +
+    `plugins: [{name: PodSecurity, ${source}}]}`;
+  write({ 'admission-control-config-file': 'admission' });
+  writeFileSync(at('old', 'admission'), text('path: hook'));
+  t.match(restore().warnings, [/admission-control-config-file still points into/]);
+  const whole = text(
+    'configuration: {apiVersion: pod-security.admission.config.k8s.io/v1, ' +
+      'kind: PodSecurityConfiguration}',
+  );
+  writeFileSync(at('old', 'admission'), whole);
+  t.strictSame(restore().flags, { 'admission-control-config-file': 'admission' });
+  t.equal(readFileSync(at('new', 'admission'), 'utf8'), whole);
+  t.end();
+});

@@ -42,7 +42,7 @@ import { etcdDigestOf } from '../../setup/data-dir/etcd/other-data';
 import { withKeelsonSnapshot, type ConvertOptions, type SnapshotSource } from '../etcd/convert';
 import { bundleDirectory, createAdminDirectory } from '../../setup/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../../setup/machines/plan';
-import { readKeptClients } from './kept-clients';
+import { readKeptClients, type KeptClients } from './kept-clients';
 import { withMemberSnapshot } from '../save/member-snapshot';
 import { withNewStorage, withStoppedMember } from '../offline/open-member';
 import { replicasFor } from './replica-count';
@@ -87,7 +87,9 @@ export async function restoreCluster(
   path: string,
   options: RestoreOptions,
   onProgress?: OnProgress,
-): Promise<Restored & { readonly cluster: ClusterFile; readonly notes: readonly string[] }> {
+): Promise<
+  Restored & Pick<KeptClients, 'notes' | 'lacksFiles'> & { readonly cluster: ClusterFile }
+> {
   const { root } = dataPaths(options.dataDir);
   const { keepClients } = options;
   const kept =
@@ -118,7 +120,7 @@ export async function restoreCluster(
     return { ...(state as RestoredState), cluster };
   });
   const warnings = [...restored.warnings, ...(kept?.warnings ?? [])];
-  return { ...restored, notes: kept?.notes ?? [], warnings };
+  return { ...restored, notes: kept?.notes ?? [], lacksFiles: kept?.lacksFiles === true, warnings };
 }
 
 /**

@@ -78,6 +78,8 @@ t.test('kubeconfigs and tokens outlast the loss of the data, and a watch gets 41
   t.not(storeAuthority('new'), storeAuthority('old'));
 
   await restored.stop();
+  const lacking = await keelson(['snapshot', 'restore', at('backup'), ...flags.with(1, at('y'))]);
+  t.match(lacking, { stdout: /Put back the missing files, then/, stderr: /keys.yaml is missing/ });
   rmSync(at('old', 'pki', 'service-account.key'));
   const failed = await keelson(['snapshot', 'restore', at('backup'), ...flags.with(1, at('x'))]);
   t.match(failed, { exitCode: 1, stderr: /service-account.key is missing/ });

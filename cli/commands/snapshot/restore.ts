@@ -46,7 +46,8 @@ export async function runSnapshotRestore(path: string, flags: RestoreFlags): Pro
   for (const note of restored.notes) print(note);
   if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster, hasKubernetesObjects);
   else {
-    print(`Start it: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
+    const start = restored.lacksFiles ? 'Put back the missing files, then start it' : 'Start it';
+    print(`${start}: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
     if (!hasKubernetesObjects) printLines(STORE_NOTE);
     if (flags.keepClients !== undefined) printLines(KEPT_NOTE);
     else if (hasKubernetesObjects && !isFromEtcd) printLines(NEW_CREDENTIALS_NOTE);

@@ -97,12 +97,7 @@ export function planSettings<Options extends Flags>(
       try {
         check(options);
       } catch (error) {
-        const words = wordsOf(table, added).join(' ');
-        if (words === '' || !(error instanceof CommandError)) throw error;
-        throw new CommandError(
-          `${error.message.replace(/\.$/, '')}. ${file} adds ${words} to this command. ` +
-            'Pass a flag to change one, or --forget NAME to remove it.',
-        );
+        throw error instanceof CommandError ? withAdvice(error, table, added, file) : error;
       }
     },
     remember: (warn) => {
@@ -111,6 +106,29 @@ export function planSettings<Options extends Flags>(
       return () => store(dataDir, earlier, warn);
     },
   };
+}
+
+/** Names the stored settings in an error. It never advises to forget the encryption keys. */
+function withAdvice(
+  error: CommandError,
+  table: Settings,
+  fromFile: Values,
+  file: string,
+): CommandError {
+  const { encryptionProviderConfig: keys, ...others } = fromFile;
+  const cause = error.message.replace(/\.$/, '');
+  if (typeof keys === 'string' && cause.includes(` ${keys}: `)) {
+    return new CommandError(
+      `${cause}. ${file} names that file, and encrypted objects cannot be read without its keys. ` +
+        'Put a good copy there, or pass its path as --encryption-provider-config.',
+    );
+  }
+  const words = wordsOf(table, others).join(' ');
+  if (words === '') return error;
+  return new CommandError(
+    `${cause}. ${file} adds ${words} to this command. ` +
+      'Pass a flag to change one, or --forget NAME to remove it.',
+  );
 }
 
 /** The user has not typed these for this start, and they may be left from a test. */

@@ -153,10 +153,12 @@ t.test('a remembered file that is gone stops the start of an API server', (t) =>
   rmSync(join(root, 'keys'));
   rmSync(join(root, 'policy'));
   const check = (...words: string[]) => plan(...words).check(checkProcessOptions);
-  t.throws(() => check(), /ENOENT.*json adds .*--encryption-provider-config=.*--forget NAME/);
+  t.throws(() => check(), /^(?!.*--forget).*ENOENT.*without its keys. Put a good copy there/);
   t.throws(() => check('--no-encryption'), /ENOENT.*json adds .*--audit-policy-file=/);
   t.doesNotThrow(() => check('--apiservers=0'));
   t.doesNotThrow(() => check('--no-encryption', '--no-audit-log'));
+  writeFileSync(join(root, 'keys'), FILES.keys);
+  t.throws(() => check(), /^(?!.*--encryption).*json adds .*--audit-policy-file=.*--forget NAME/);
   t.end();
 });
 
