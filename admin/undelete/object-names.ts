@@ -2,13 +2,14 @@
  * Turns the name of a Kubernetes object, as `keelson history` takes it, into what to restore. It
  * reads only the store, so it also works beside kube-apiserver, and while the API is down.
  */
-import { keyAfter, utf8 } from '../../base/encoding/bytes';
+import { keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/bytes';
 import { escapeControls } from '../../base/encoding/escape-controls';
 import { CommandError } from '../../base/failure';
 import { registryResourceOf } from '../../store/registry-resource';
 import { unlessForbidden } from './forbidden';
 import { History, type PastKv } from './history';
 import { isCrd, isNamespace, namespaceOf, registryRange, type Scope } from './kubernetes';
+import { EARLIER_VALUE } from './selection';
 import { survey, type Survey } from './survey';
 
 /** `[KIND/]NAME`, and the `--namespace` beside it. */
@@ -17,6 +18,9 @@ export interface ObjectName {
   readonly name: string;
   readonly namespace: string | undefined;
 }
+
+type Place = Record<'resource' | 'namespace', string | undefined>;
+type Named = Place & Record<'id' | 'key', string>;
 
 const CHOICES_MAX = 10;
 
@@ -53,6 +57,20 @@ export function scopeOfObject(scope: Scope, key: string): Scope {
   return { ...all, range: { start, end: keyAfter(start) } };
 }
 
+/** Throws if no deletion of an object is known, but one of its name in another namespace. */
+export async function checkNamespace(kv: PastKv, scope: Scope, key: string): Promise<void> {
+  const { registry } = scope;
+  const { namespace } = placeOf(key.slice(registry.length));
+  if (namespace === undefined) return;
+  const own = await surveyOf(kv, scopeOfObject(scope, key));
+  if (own.last.size > 0) return;
+  const name = key.slice(key.lastIndexOf('/') + 1);
+  const start = utf8(key.slice(0, -`${namespace}/${name}`.length));
+  const range = { start, end: prefixRangeEnd(start) };
+  const all = await unlessForbidden(surveyOf(kv, { registry, range }));
+  if (all !== undefined) refuseElsewhere(all, registry, name, namespace);
+}
+
 /** The only deleted object with this name, of any kind. The error lists the alternatives. */
 async function findDeleted(
   kv: PastKv,
@@ -60,24 +78,49 @@ async function findDeleted(
   { name, namespace }: ObjectName,
 ): Promise<string | undefined> {
   const { registry } = scope;
-  const { last, present } = await surveyOf(kv, { registry, range: registryRange(scope) });
-  const named = [...last.keys()]
-    .map((id) => ({ id, key: Buffer.from(id, 'latin1').toString() }))
-    .filter(({ key }) => key.endsWith(`/${name}`))
-    .map(({ id, key }) => ({ id, key, ...placeOf(key.slice(registry.length)) }))
-    .filter((each) => each.resource !== undefined)
-    .filter((each) => [undefined, namespace ?? each.namespace].includes(each.namespace));
+  const found = await surveyOf(kv, { registry, range: registryRange(scope) });
+  const { last, present } = found;
+  const isHere = (each: Named): boolean =>
+    [undefined, namespace ?? each.namespace].includes(each.namespace);
+  const named = namedIn(last, registry, name).filter(isHere);
+  if (named.length === 0) {
+    if (namespace !== undefined) refuseElsewhere(found, registry, name, namespace);
+    const live = namedIn(present, registry, name).filter(isHere);
+    const title = `No deletion of "${name}" was found, and it exists. ${EARLIER_VALUE} Name it as:`;
+    if (live.length > 0) throw choicesError(title, name, live);
+  }
   const missing = named.filter(({ id }) => !present.has(id));
   const choices = missing.length > 0 ? missing : named;
   if (choices.length <= 1) return choices[0]?.key;
+  const title = `Several deleted objects are named "${name}". Expected KIND/NAME, such as:`;
+  throw choicesError(title, name, choices);
+}
+
+/** Throws if objects with this name are deleted. The caller has found none in `namespace`. */
+function refuseElsewhere(found: Survey, registry: string, name: string, namespace: string): void {
+  const missing = namedIn(found.last, registry, name).filter(({ id }) => !found.present.has(id));
+  if (missing.length === 0) return;
+  const title = `No deletion of "${name}" was found in the namespace ${namespace}. Did you mean:`;
+  throw choicesError(title, name, missing);
+}
+
+/** The objects with this name among a survey's keys. */
+function namedIn(keys: ReadonlyMap<string, unknown>, registry: string, name: string): Named[] {
+  return [...keys.keys()]
+    .map((id) => ({ id, key: Buffer.from(id, 'latin1').toString() }))
+    .filter(({ key }) => key.endsWith(`/${name}`))
+    .map(({ id, key }) => ({ id, key, ...placeOf(key.slice(registry.length)) }))
+    .filter((each) => each.resource !== undefined);
+}
+
+function choicesError(title: string, name: string, choices: readonly Named[]): CommandError {
   const lines = choices.map(({ resource = '', namespace: place }) =>
     escapeControls(`  ${resource}/${name}${place === undefined ? '' : ` -n ${place}`}`),
   );
-  const title = `Several deleted objects are named "${name}". Expected KIND/NAME, such as:`;
-  throw new CommandError([title, ...lines.sort().slice(0, CHOICES_MAX)].join('\n'));
+  return new CommandError([title, ...lines.sort().slice(0, CHOICES_MAX)].join('\n'));
 }
 
-function placeOf(path: string): Record<'resource' | 'namespace', string | undefined> {
+function placeOf(path: string): Place {
   return { resource: registryResourceOf(`/registry/${path}`)?.name, namespace: namespaceOf(path) };
 }
 

@@ -36,6 +36,9 @@ export interface Selection extends Wish {
   readonly gaps: readonly string[];
 }
 
+/** The advice for a key that was not deleted. */
+export const EARLIER_VALUE = 'To return to an earlier value, pass --revision and --overwrite.';
+
 const BEGAN_EARLIER =
   'The namespace or CRD began to terminate earlier, so this plan may lack objects or hold late ' +
   'versions. Try an earlier --revision, or a --backup.';
@@ -119,7 +122,10 @@ export function refuseEncrypted(terminations: readonly Termination[]): void {
 
 /** The error for a history without a deletion. */
 export function nothingFound(source: Source): CommandError {
-  const { found, compacted } = source;
+  const { past, found, compacted } = source;
+  if (isSingleKey(past.scope) && found.present.size > 0) {
+    return new CommandError(`The key exists, and no deletion of it was found. ${EARLIER_VALUE}`);
+  }
   const parts = ['No deletion of such a key was found.'];
   if (found.from > 1) parts.push(`${describeStart(source)} Try a --backup.`);
   if (compacted[0]) parts.push(`A member remembers ${describeDelete(compacted[0])}.`);

@@ -198,7 +198,17 @@ t.test('an object has the names that it has for `keelson history`', async (t) =>
   t.equal(s.lines[0], 'cm/a has the key /registry/configmaps/default/a.');
   t.ok(s.lines.includes('With --backup, jobs/1 means a key. For an object, write KIND NAME.'));
   await t.rejects(find('web'), /Several .*\n {2}services\/web -n lab\n {2}services\/web -n shop$/);
-  await t.rejects(find('web', { namespace: 'none' }), /^No deleted object .* "web"/);
+  await t.rejects(find('absent', shop), /^No deleted object .* "absent"/);
+  const elsewhere = /in the namespace \w+. Did you mean:\n {2}services\/web -n lab\n.* -n shop$/;
+  await t.rejects(find('web', { namespace: 'none' }), elsewhere);
+  await t.rejects(find('svc/web'), elsewhere);
+  t.equal(await find('svc web', { backup: 'file' }), '/registry/services/specs/default/web');
+  const live = '/registry/configmaps/shop/live';
+  await s.put(live, object('live'));
+  await t.rejects(find('live'), /it exists.*--overwrite.*\n {2}configmaps\/live -n shop$/);
+  await s.kv.compact(await s.put('/other'));
+  await t.rejects(s.run({ yes: true }, null, live), /^The key exists, (?!.*--backup).*--overwrite/);
+  await t.rejects(s.run({ yes: true }, null, `${live}2`), /Try a --backup/);
   await t.rejects(find('gadget/a'), /^No deletion of such a key .* No resource is named "gadget"/);
   await t.rejects(find('device.other.io a'), /^No resource is named/);
   await t.rejects(find('cm a b'), /Expected one key, or KIND\/NAME/);

@@ -1,7 +1,12 @@
 /** Reads the arguments of `keelson undelete`: a key, a prefix, or a Kubernetes name. */
 import { posix } from 'node:path';
 import type { Scope } from '../../../admin/undelete/kubernetes';
-import { findKey, mayMeanObject, scopeOfObject } from '../../../admin/undelete/object-names';
+import {
+  checkNamespace,
+  findKey,
+  mayMeanObject,
+  scopeOfObject,
+} from '../../../admin/undelete/object-names';
 import { keyAfter, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { escapeControls } from '../../../base/encoding/escape-controls';
 import { CommandError } from '../../../base/failure';
@@ -35,6 +40,8 @@ export function readTarget(words: readonly string[], flags: UndeleteFlags): Find
     }
     const key = await findKey(kv, scope, { kind, name, namespace });
     if (key !== undefined) {
+      // With these, the version may come from before the history, or replace one that exists.
+      if ((flags.backup ?? flags.revision) === undefined) await checkNamespace(kv, scope, key);
       say(escapeControls(`${words.join(' ')} has the key ${key}.`));
       return scopeOfObject(scope, key);
     }
