@@ -1,5 +1,5 @@
 /** The changes within one line. A long line is folded around them. */
-import { diffWordsWithSpace } from 'diff';
+import { diffChars, diffWordsWithSpace, type Change } from 'diff';
 
 export interface DiffLine {
   readonly kind: 'same' | 'added' | 'removed';
@@ -20,7 +20,7 @@ export interface Span {
 export const LINE_LENGTH_MAX = 500;
 /** The characters that stay on each side of a change. */
 const CONTEXT_LENGTH = 60;
-/** A longer word, such as a hash, is marked only from its first change to its last. */
+/** A longer word, such as a hash, is not marked before its first change or after its last. */
 const WORD_LENGTH_MAX = 40;
 /** Beyond this many edits, all from the first change to the last is marked. */
 const WORD_EDITS_MAX = 40;
@@ -49,11 +49,29 @@ export function changedWords({ kind, text, counterpart = text }: DiffLine): Span
   const parts = diffWordsWithSpace(middleOf(before), middleOf(after), {
     maxEditLength: WORD_EDITS_MAX,
   });
-  const middle = parts?.map(({ value, added, removed }) => ({
+  const middle = (parts && splitLongWords(parts))?.map(({ value, added, removed }) => ({
     text: (kind === 'added' ? removed : added) ? '' : value,
     isChanged: added || removed,
   })) ?? [{ text: middleOf(text), isChanged: true }];
   return [{ text: first, isChanged: false }, ...middle, { text: last, isChanged: false }];
+}
+
+/** Compares a long replaced word by its characters, because most of it may have stayed. */
+function splitLongWords(parts: readonly Change[]): Change[] {
+  const result: Change[] = [];
+  for (const part of parts) {
+    const before = result.at(-1);
+    const isLong =
+      part.added &&
+      before?.removed === true &&
+      Math.min(before.value.length, part.value.length) > LINE_LENGTH_MAX / 2;
+    const characters = isLong
+      ? diffChars(before.value, part.value, { maxEditLength: WORD_EDITS_MAX })
+      : undefined;
+    if (characters === undefined) result.push(part);
+    else result.splice(-1, 1, ...characters);
+  }
+  return result;
 }
 
 /** The length of the word at one edge of `text`, or 0 if it fills the limit. */

@@ -110,6 +110,11 @@ t.test('a long line is folded around its changes', (t) => {
   t.match(shown([`${pad}a b`], [`${pad}a more b`]), [/….* a b$/, /….* a \[more \]b$/], 'inserted');
   const hex = 'f'.repeat(1000);
   t.match(shown([`${hex}0${hex}`], [`${hex}1${hex}`]), [/…f+\[0\]f+…/, /…f+\[1\]f+…/], 'in a word');
+  const same = 'b'.repeat(20_000);
+  t.match(shown([`k: MID1${same}END1`], [`k: MID2${same}END2`]), [
+    /^k: MID\[1\]b{60}…b+END\[1\]$/,
+    /^k: MID\[2\]b{60}…b+END\[2\]$/,
+  ]);
   const faces = `x${'😀'.repeat(400)}`;
   t.match(shown([`${faces}😀.${faces}`], [`${faces}😁.${faces}`]), [/\[😀\]/, /\[😁\]/]);
   t.match(shown([`${pad}${'a '.repeat(900)}`], [`${pad}${'b '.repeat(900)}`])[1], /word \[b b .*…/);

@@ -96,9 +96,10 @@ function Line({ line }: { line: DiffLine }): VNode {
     <Tag class="line">
       {(isWhole ? spans : foldLine(spans)).map(({ text, isChanged, isFolded }, index) => {
         if (isFolded) {
+          // After many edits, a marked part also has text that has stayed.
           return (
             <button class="link fold" onClick={() => setWhole(true)}>
-              … {plural(text.length, isChanged ? 'changed character' : 'more character')}
+              … {plural(text.length, 'more character')}
             </button>
           );
         }
