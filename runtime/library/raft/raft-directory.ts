@@ -9,7 +9,9 @@ import type { DirectoryClaim } from '../../member/take-directory';
 export function claimOf(path: string): DirectoryClaim {
   const directory = resolve(path);
   const checkFiles = (at: string): void => {
-    if (existsSync(join(at, 'wal')) || !hasForeignLock(at)) return;
+    // The lock reports a directory that may not be read, in which no file seems to exist.
+    const has = (name: string): boolean => existsSync(join(at, name));
+    if (has('wal') || !has('lock') || !hasForeignLock(at)) return;
     throw new CommandError(
       `Cannot use the directory ${directory}: a new member needs an empty directory, but it has "lock"`,
     );
