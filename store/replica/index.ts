@@ -1,5 +1,4 @@
 /** One replica of the store: the only folder that joins raft and store. */
-export { joinDenied } from './membership/peer-admission';
 export {
   firstStart,
   type FirstIdentity,

@@ -57,10 +57,10 @@ export class RealDisk implements Disk {
   #wait: DescriptorWait | undefined;
 
   /** `root` need not exist yet: `makeDirectory('')` makes it. */
-  constructor(root: string, { onLogSync, writer }: RealDiskOptions = {}) {
-    this.#worker = writer;
+  constructor(root: string, options: RealDiskOptions = {}) {
+    this.#worker = options.writer;
     this.#root = root;
-    this.#onLogSync = onLogSync;
+    this.#onLogSync = options.onLogSync;
   }
 
   /** @internal A disk that works only in `directory`, which the caller closes afterwards. */
