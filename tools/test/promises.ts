@@ -32,9 +32,6 @@ export const PROMISES: Readonly<Record<string, readonly string[]>> = {
   // The runs on real processes, etcd and kube-apiserver need other programs, and are in CI.
   'a deterministic simulator': ['raft/test-support/random-schedule'],
   'a history checker': ['cluster-test/fault-injection/check/revision-order'],
-  'bugs that the tests must find': ['cluster-test/mutants/mutants'],
-  'generated at random': ['tools/mutate/mutate'],
-  'the generated bugs': ['tools/mutate/mutate'],
 
   'The API is that of Kubernetes': ['apiserver/kubernetes-versions'],
   validation: ['apiserver/registry/resources/validation/validation'],

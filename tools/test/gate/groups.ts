@@ -23,7 +23,11 @@ export const GROUPS: readonly Group[] = [
   },
   {
     name: 'rare paths and chores',
-    paths: ['cluster-test/storage/rare-paths', 'cluster-test/fault-injection/run/chores'],
+    paths: [
+      'cluster-test/storage/rare-paths',
+      'cluster-test/fault-injection/run/chores',
+      'cluster-test/end-to-end/failover/catch-up',
+    ],
     areas: ['store'],
   },
 ];
