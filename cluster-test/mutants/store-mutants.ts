@@ -122,7 +122,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
         new: `capture()`,
       },
     ],
-    killers: [test('store/replica/snapshots/snapshot-files')],
+    killers: [test('store/engine/overlay/overlay')],
   },
   {
     name: 'a backup lacks the changes at the compact revision',

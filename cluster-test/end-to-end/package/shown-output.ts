@@ -41,7 +41,10 @@ export class ShownOutput {
     assert.equal(lines.length, expected.length, `Expected:\n${shown.join('\n')}\nGot:\n${output}`);
     expected.forEach((line, i) => {
       t.match(lines[i], this.#patternOf(line), line);
-      const real = this.#patternOf(line).exec(lines[i] ?? '')?.slice(1) ?? [];
+      const real =
+        this.#patternOf(line)
+          .exec(lines[i] ?? '')
+          ?.slice(1) ?? [];
       line.match(this.#varying)?.forEach((number, at) => {
         if (!REVISION.test(number)) return;
         const earlier = this.#revisions.get(number);

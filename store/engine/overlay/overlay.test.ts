@@ -7,6 +7,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import { DEFAULT_TUNING } from '../../tuning';
 import { engineConformance } from '../conformance';
 import { readAll, type EngineReadOptions, type EngineSnapshot, type KvEngine } from '../engine';
+import { transferFiles } from '../engine-set-conformance';
 import { MemoryEngine } from '../memory-engine';
 import { MemoryEngineSet } from '../memory-engine-set';
 import { OverlayEngine } from './overlay-engine';
@@ -175,6 +176,20 @@ t.test('an engine set drains an engine before it closes it', async (t) => {
   await put(next, 'new', '1');
   await engines.close();
   t.same(await pairs(base.current), [['new', '1']]);
+});
+
+t.test('outgoing files hold the writes that the overlay has deferred (S74)', async (t) => {
+  const { clock, timers } = manualClock();
+  const engines = new OverlayEngineSet(new MemoryEngineSet(), { clock });
+  const engine = await engines.open();
+  const outgoing = await engines.linkFiles(engine, async (capture) => {
+    await put(engine, 'deferred', '1');
+    t.equal(timers.size, 1, 'the write waits for a timer');
+    await capture();
+  });
+  const target = new MemoryEngineSet();
+  await target.open();
+  t.same(await pairs(await transferFiles(outgoing, target)), [['deferred', '1']]);
 });
 
 t.test('S8 reads and snapshots match a model, and the base holds a prefix', async (t) => {
