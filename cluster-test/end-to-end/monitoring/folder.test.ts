@@ -102,10 +102,9 @@ t.test('an admin directory follows its members and its CAs', async (t) => {
     await rotateAuthorities(step, { dataDir: paths.root, force: true }, Date.now());
   }
   t.not(read(paths, 'ca.crt'), old);
-  const [client, ca] = ['client.pem', 'ca.crt'].map(
-    (name) => new X509Certificate(read(paths, name)),
-  );
-  t.ok(client!.verify(ca!.publicKey), 'the new CA has issued the certificate');
+  const client = new X509Certificate(read(paths, 'client.pem'));
+  const ca = new X509Certificate(read(paths, 'ca.crt'));
+  t.ok(client.verify(ca.publicKey), 'the new CA has issued the certificate');
 
   for (const name of readdirSync(paths.monitoring)) rmSync(join(paths.monitoring, name));
   writeFileSync(join(paths.monitoring, 'alerts.yaml'), 'the rules of an earlier release');

@@ -46,12 +46,8 @@ export async function checkMembers(
   logger: Logger,
 ): Promise<void> {
   const { members } = await replica.kv.membership.memberList();
-  const [stored, given] = [members, config.peers].map((list) =>
-    list
-      .map(({ name, address }) => `${name}=${address}`)
-      .sort()
-      .join(','),
-  );
+  const stored = describeMembers(members);
+  const given = describeMembers(config.peers);
   if (network !== undefined) {
     if (members.length === 0 || stored === given) return;
     logger.warn(
@@ -76,4 +72,11 @@ function rejectedText({ directory, config }: MemberPlan, conflicts: readonly str
     'member could vote twice. If its volume is missing, mount it. Otherwise remove the member with ' +
     'memberRemove, then open a new directory with a new "id" and "join: true".'
   );
+}
+
+function describeMembers(members: readonly { name: string; address: string }[]): string {
+  return members
+    .map(({ name, address }) => `${name}=${address}`)
+    .sort()
+    .join(',');
 }
