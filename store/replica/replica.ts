@@ -221,6 +221,11 @@ export class Replica {
     return this.#parts.node.leadership().leaderId !== undefined;
   }
 
+  /** Whether its state has a lease. */
+  get hasLeases(): boolean {
+    return Iterator.from(this.#parts.state.current.leases()).some(() => true);
+  }
+
   /** This member as `keelson status` shows it. */
   status(): Promise<MemberStatus> {
     return this.kv.status();

@@ -9,9 +9,13 @@ import { InlineWriter } from './inline-writer';
 async function started(t: Test) {
   const path = join(t.testdir(), 'log');
   const fd = fs.openSync(path, 'w');
-  const now = { ms: 0, stepMs: 0, requests: 0 };
+  const now = { ms: 0, stepMs: 0, requests: 0, hasLeases: false };
   const nowMs = () => (now.ms += now.stepMs);
-  const writer = new InlineWriter({ requests: () => now.requests, nowMs });
+  const writer = new InlineWriter({
+    requests: () => now.requests,
+    hasLeases: () => now.hasLeases,
+    nowMs,
+  });
   t.teardown(() => writer.close().then(() => fs.closeSync(fd)));
   const { fdatasyncSync } = fs;
   let syncs = 0;
@@ -57,4 +61,29 @@ t.test('no write overtakes one in the thread, and a failure keeps its code', asy
   now.ms += 100;
   t.strictSame(await Promise.all([first, write(1)]), ['t', 't']);
   await t.rejects(writer.writeAndSync(9999, 0, utf8('x')), { code: 'EBADF' });
+});
+
+t.test('no sync can hold up the renewal of a lease', async (t) => {
+  const { now, write } = await started(t);
+  now.hasLeases = true;
+  t.equal(await write(1, 1), 'tt');
+  now.hasLeases = false;
+  t.equal(await write(1), 'i');
+});
+
+t.test('a short write is completed, and a failed sync is not tried again', async (t) => {
+  const { path, now, writer } = await started(t);
+  const { writeSync } = fs;
+  t.capture(fs, 'writeSync', (fd: number, bytes: Uint8Array, from: number, _: number, at: number) =>
+    writeSync(fd, bytes, from, 1, at),
+  );
+  const syncs = t.capture(fs, 'fdatasyncSync', () => {
+    throw Object.assign(new Error('failed'), { code: 'EIO' });
+  });
+  const fd = fs.openSync(path, 'w');
+  t.teardown(() => fs.closeSync(fd));
+  now.requests += 1;
+  await t.rejects(writer.writeAndSync(fd, 0, utf8('abc')), { code: 'EIO' });
+  t.equal(fs.readFileSync(path, 'utf8'), 'abc');
+  t.equal(syncs().length, 1);
 });

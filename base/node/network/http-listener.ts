@@ -189,17 +189,17 @@ export function closerOf(server: Server): () => Promise<void> {
     sockets.add(socket);
     socket.once('close', () => sockets.delete(socket));
   });
-  return () =>
-    new Promise((resolve) => {
-      const timer = setTimeout(() => {
-        for (const socket of sockets) socket.destroy();
-      }, GOODBYE_MS);
-      server.close(() => {
-        clearTimeout(timer);
-        resolve();
-      });
-      server.closeAllConnections();
-    });
+  return async () => {
+    const timer = setTimeout(() => {
+      for (const socket of sockets) socket.destroy();
+    }, GOODBYE_MS);
+    // The server itself does not count the sockets that another port has accepted for it.
+    const ends = [...sockets].map((socket) => new Promise((end) => socket.once('close', end)));
+    ends.push(new Promise((end) => server.close(end)));
+    server.closeAllConnections();
+    await Promise.all(ends);
+    clearTimeout(timer);
+  };
 }
 
 /** Responds to an HTTP/1 request on a port that has only pages. */

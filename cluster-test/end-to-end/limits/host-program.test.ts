@@ -8,6 +8,7 @@ const PROGRAM = builtPath('cluster-test/end-to-end/limits/worker.ts');
 
 for (const [scene, claim, printed] of [
   ['openStore', 'waits for a descriptor', 'written'],
+  ['walThread', 'is not needed for a write', 'written'],
   ['startRaftNode', 'waits for a descriptor', 'written'],
   ['startKeelson', 'serves its clients with the last descriptors', '200'],
   ['scan', 'skips no table of an earlier run', 'abcd'],

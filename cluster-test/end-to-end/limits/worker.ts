@@ -58,6 +58,17 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
     await store.close();
     return 'written';
   },
+  // A lease moves the syncs to a thread, which cannot start now.
+  walThread: async () => {
+    await using store = await openStore({ directory, logger: nullLogger });
+    await store.put('key', 'first');
+    holdAll();
+    await using lease = await store.lease(60);
+    await store.put('key', 'second', { leaseId: lease.leaseId });
+    release();
+    await store.put('key', 'third');
+    return 'written';
+  },
   startRaftNode: async () => {
     const members = { a: await reserveAddress() };
     const machine = { apply: () => 0, snapshot: () => 0, restore: () => undefined };

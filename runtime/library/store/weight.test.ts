@@ -40,6 +40,8 @@ t.test('only a store with members starts a thread for its WAL at once', async (t
   await using voter = await openStore(memberOptions(root, 'a', await freeMembers('a')));
   await voter.put('key', '');
   t.equal(nested().length, 1);
+  await sole.put('key', '', { leaseId: (await sole.lease(60)).leaseId });
+  t.equal(nested().length, 2, 'a sole store starts it for a lease');
 });
 
 t.test('the bundles hold nothing of Kubernetes, gRPC or metrics', (t) => {

@@ -4,7 +4,7 @@ import { ConnectionLimit } from '../../../../base/node/network/connection-limit'
 import { InlineWriter } from '../../../../base/node/disk/inline-writer';
 import { ElapsedClock } from '../../../../base/node/elapsed-clock';
 import { redialMsOf } from '../../../../raft/service';
-import type { FirstIdentity, FirstStartWait } from '../../../../store/replica';
+import type { FirstIdentity, FirstStartWait, Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
 import { memberIdOf } from '../../../../setup/data-dir/data-directory';
 import { LIBRARY_STEPS } from '../../../../setup/data-dir/lost-data';
@@ -49,6 +49,7 @@ export interface MemberIdentity {
 export interface EmbeddedReplica extends StartedMember {
   readonly identity: MemberIdentity;
   readonly network: MemberNetwork;
+  readonly replica: Replica;
   readonly ended: Promise<void>;
 }
 
@@ -63,9 +64,14 @@ export async function startEmbedded(
   const remedy = `Close the store there first${hasPeers ? '' : ', or pass shared: true in every call'}.`;
   const connections = new ConnectionLimit(context);
   const network = new MemberNetwork(plan, { connections, logger: context.logger });
-  const load = { requests: () => network.ownFrames, nowMs: () => context.clock.monotonicMs() };
+  let replica: Replica | undefined = undefined;
+  const load = {
+    requests: () => network.ownFrames,
+    hasLeases: () => replica?.hasLeases === true,
+    nowMs: () => context.clock.monotonicMs(),
+  };
   if (plan.isUnsynced === true) await syncWithParents(directory);
-  return startStoreMember(
+  const member = await startStoreMember(
     {
       directory,
       directoryId,
@@ -83,6 +89,8 @@ export async function startEmbedded(
     context,
     (site, identified) => assemble({ ...site, signal: watch.signal }, identified, network, context),
   );
+  ({ replica } = member);
+  return member;
 }
 
 function firstStartOf(
@@ -160,5 +168,6 @@ async function assemble(
     await clearOverdue(sole, folder, ended);
     if (isShared) defer(await network.share(folder.socketPath));
   }
-  return { identity: { config, password: replica.keys?.sign(MEMBER_LOGIN) ?? '' }, network, ended };
+  const identity = { config, password: replica.keys?.sign(MEMBER_LOGIN) ?? '' };
+  return { identity, network, replica, ended };
 }
