@@ -1,4 +1,4 @@
-/** `restoreStore`, by the steps of "Restoring members" in store-client.md. */
+/** `restoreStore`, by the steps of "Restoring members" in replicating.md. */
 import {
   mkdirSync,
   readdirSync,
