@@ -105,7 +105,8 @@ export class OpenedStore extends StoreClient {
 
   /**
    * Aborts the signals of this client's leases and locks, and waits up to 5 s for the callbacks of
-   * its locks. Then it releases them all, hands leadership over, and stops the store.
+   * its locks. Then it releases them all, hands leadership over, and stops the store. Await your
+   * writes first: one that is still in flight fails with the outcome `unknown`.
    */
   // eslint-disable-next-line @typescript-eslint/no-misused-promises -- it works unawaited too
   override close(): Promise<void> {
