@@ -54,6 +54,8 @@ t.test('each table of figures in the real page stands under a command', (t) => {
     (text, command) => withMeasurement(text, command, { tables: [], origin: 'new' }),
     page,
   );
-  t.notMatch(emptied.split('\n## Tuning\n')[0], /^(\||This table is from)/m);
+  const [, measured = ''] = emptied.split(/\n## (?:Method|Tuning)\n/);
+  t.match(measured, '## Compared with etcd');
+  t.notMatch(measured, /^(\||This table is from)/m);
   t.end();
 });
