@@ -85,7 +85,7 @@ t.test('every accepted spelling of Secrets encrypts them', (t) => {
   t.end();
 });
 
-t.test('empty YAML documents do not count, and a second one is never ignored in silence', (t) => {
+t.test('empty YAML documents do not count, and a second one is an error', (t) => {
   const type = (kind: string) => `apiVersion: apiserver.config.k8s.io/v1\nkind: ${kind}`;
   const security =
     '{apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration}';
@@ -110,9 +110,7 @@ t.test('empty YAML documents do not count, and a second one is never ignored in 
   })) {
     t.strictSame(warningsOf(name, `---\n# hdr\n---\n${text}\n--- # end\n\n...\n`), [], name);
     for (const rest of [`---\n${text}`, '--- {a: [', '...\na: 1', '---\r\n---\r\na: 1']) {
-      const check = () => warningsOf(name, `${text}\n${rest}`);
-      if (name === 'admissionControlConfigFile') t.throws(check, second);
-      else t.match(check(), [second], name);
+      t.throws(() => warningsOf(name, `${text}\n${rest}`), second, name);
     }
   }
   const outer = admission(`path: ${file(`${security}\n---\n${security}`)}`);

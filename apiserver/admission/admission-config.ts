@@ -26,11 +26,10 @@ const TYPES = [
   { apiVersion: 'apiserver.config.k8s.io/v1', kind: KIND },
   { apiVersion: 'apiserver.k8s.io/v1alpha1', kind: KIND },
 ] as const;
-const READING = { rejectsSecondDocument: true };
 
 /** Throws a `ConfigError`, or what `load` throws. */
 export function parseAdmissionConfig(text: string, load: LoadPath): AdmissionConfig {
-  const root = readConfig(text, READING);
+  const root = readConfig(text);
   if (root.field('kind').value === 'PodSecurityConfiguration') {
     throw new ConfigError(
       `it is a PodSecurityConfiguration. Pass an ${KIND} whose plugin PodSecurity has it as ` +
@@ -51,7 +50,7 @@ function pluginOf(plugin: ConfigField, load: LoadPath): PodSecurityConfiguration
   const file = path.optionalText();
   if (configuration.value === undefined) {
     if (file === '') path.refuse(requiredField(configuration.path, 'set it, or path'));
-    return load(file, (text) => podSecurityOf(readConfig(text, READING)));
+    return load(file, (text) => podSecurityOf(readConfig(text)));
   }
   if (file !== '') {
     const detail = 'has no effect beside configuration: remove one of the two';

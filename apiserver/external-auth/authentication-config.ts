@@ -10,7 +10,7 @@
  *   anonymous: { enabled: true, conditions: [{ path: /readyz }] }
  */
 import { hasCertificate, type UserInfo } from '../auth';
-import { parseConfig, type ConfigField, type Warn } from '../machinery/config-field';
+import { parseConfig, type ConfigField } from '../machinery/config-field';
 import {
   duplicateField,
   forbiddenField,
@@ -48,10 +48,9 @@ const typeOf = (version: string): { apiVersion: string; kind: string } => ({
 export function parseAuthenticationConfig(
   text: string,
   ownIssuers: readonly string[],
-  warn?: Warn,
 ): AuthenticationConfig {
   const types = [typeOf('v1'), typeOf('v1beta1'), typeOf('v1alpha1')] as const;
-  const { jwt, anonymous } = parseConfig(text, { types, warn }, 'jwt', 'anonymous');
+  const { jwt, anonymous } = parseConfig(text, { types }, 'jwt', 'anonymous');
   const items = jwt.items();
   if (items.length > ISSUERS_MAX) jwt.refuse(tooManyField(jwt.path, items.length, ISSUERS_MAX));
   const issuers = items.map((item) => jwtIssuerOf(item, ownIssuers));

@@ -41,8 +41,6 @@ export interface Reading {
   readonly warn?: Warn | undefined;
   /** Warns of unknown and repeated fields, instead of rejecting them. The last value counts. */
   readonly isLenient?: boolean;
-  /** Rejects a second document, instead of warning that it is ignored. */
-  readonly rejectsSecondDocument?: boolean;
   readonly bytesMax?: number;
 }
 
@@ -178,18 +176,20 @@ function unknownField(path: string): string {
   return `unknown field ${JSON.stringify(path.replace(/([:=\s]).+/s, '$1…'))}`;
 }
 
-/** Parses a file's first document that is not empty. Throws a {@link ConfigError}. */
-export function readConfig(text: string, reading: Reading): ConfigField {
+/** A file's document, for `parseYaml`. Throws a {@link ConfigError} if it has a second one. */
+export function onlyDocumentOf(text: string): string {
   const { text: first, secondLine } = firstDocumentOf(text);
-  const parsed = parseYaml(utf8(first), reading.bytesMax);
+  if (secondLine === undefined) return first;
+  throw new ConfigError(
+    `line ${secondLine}: a second YAML document has no effect: ` +
+      'merge it into the first, or remove it',
+  );
+}
+
+/** Parses a file's only document that is not empty. Throws a {@link ConfigError}. */
+export function readConfig(text: string, reading: Reading = {}): ConfigField {
+  const parsed = parseYaml(utf8(onlyDocumentOf(text)), reading.bytesMax);
   if (parsed.kind === 'invalid') throw new ConfigError(parsed.message);
-  if (secondLine !== undefined) {
-    const problem =
-      `line ${secondLine}: a second YAML document has no effect: ` +
-      'merge it into the first, or remove it';
-    if (reading.rejectsSecondDocument === true) throw new ConfigError(problem);
-    reading.warn?.(problem);
-  }
   const repeated = parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`);
   // Beside the repeated keys, these include those that a merge sets as well.
   const { duplicateErrors = [] } = parsed;

@@ -12,7 +12,7 @@
  * The first key of the first provider encrypts what is written, all of them decrypt what is read.
  */
 import { utf8 } from '../../base/encoding/bytes';
-import { ConfigError, parseConfig, type ConfigField, type Warn } from '../machinery/config-field';
+import { ConfigError, parseConfig, type ConfigField } from '../machinery/config-field';
 import { duplicateField, invalidField, requiredField } from '../machinery/field-error';
 import { canonicalName, checkResourceName, wildcardsOf } from './encrypted-resources';
 
@@ -44,8 +44,8 @@ const SECRET_LENGTHS = { aesgcm: [16, 24, 32], aescbc: [16, 24, 32], secretbox: 
 const SUPPORTED = 'aesgcm, aescbc, secretbox or identity';
 
 /** Reads the file; throws a `ConfigError` in which no secret occurs. */
-export function parseEncryptionConfig(text: string, warn?: Warn): readonly EncryptionRule[] {
-  const { resources } = parseConfig(text, { types: TYPES, warn }, 'resources');
+export function parseEncryptionConfig(text: string): readonly EncryptionRule[] {
+  const { resources } = parseConfig(text, { types: TYPES }, 'resources');
   const rules: EncryptionRule[] = [];
   for (const item of resources.items()) rules.push(ruleOf(item, rules));
   if (rules.length === 0) resources.refuse(requiredField(resources.path, ''));

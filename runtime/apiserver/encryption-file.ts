@@ -3,7 +3,6 @@
  * every few seconds, so that keys are rotated while the server runs; a file that is wrong by then
  * is reported and changes nothing.
  */
-import type { Warn } from '../../apiserver/machinery/config-field';
 import { checkSpelling, Encryption, parseEncryptionConfig } from '../../apiserver/storage';
 import type { Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
@@ -12,11 +11,8 @@ import { readBuiltinResources } from './builtin-resources';
 import { followConfigFile } from '../../setup/settings/config-file';
 
 /** Throws a `ConfigError`, also for a misspelled resource. */
-export function parseEncryptionFile(
-  text: string,
-  warn?: Warn,
-): ReturnType<typeof parseEncryptionConfig> {
-  const config = parseEncryptionConfig(text, warn);
+export function parseEncryptionFile(text: string): ReturnType<typeof parseEncryptionConfig> {
+  const config = parseEncryptionConfig(text);
   const builtins = readBuiltinResources();
   for (const name of config.flatMap((rule) => rule.resources)) checkSpelling(name, builtins);
   return config;
@@ -30,8 +26,8 @@ export function openEncryption(
 ): Encryption | undefined {
   if (file === undefined) return undefined;
   let encryption: Encryption | undefined;
-  const use = (text: string, warn: Warn): void => {
-    const config = parseEncryptionFile(text, warn);
+  const use = (text: string): void => {
+    const config = parseEncryptionFile(text);
     if (encryption === undefined) encryption = new Encryption(ciphers, config);
     else encryption.use(config);
   };

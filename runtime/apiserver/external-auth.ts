@@ -57,7 +57,7 @@ export function checkExternalAuth(options: Options, warn?: Warn): void {
   const { configOf } = readFlags(options);
   const file = options.authenticationConfig;
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
-  if (file !== undefined) loadConfigFile(WHAT, file, configOf, warn);
+  if (file !== undefined) loadConfigFile(WHAT, file, configOf);
   for (const webhook of [tokenWebhookOf(options), accessWebhookOf(options)]) {
     if (webhook !== undefined) loadWebhookTarget(webhook.file, warn);
   }
@@ -85,7 +85,7 @@ export function openExternalAuth(options: Options, parts: Parts): ExternalAuth {
   const { issuers, configOf } = readFlags(options);
   const file = options.authenticationConfig;
   if (file === undefined) authenticator.use({ issuers });
-  else followConfigFile(WHAT, file, (...read) => authenticator.use(configOf(...read)), parts);
+  else followConfigFile(WHAT, file, (text) => authenticator.use(configOf(text)), parts);
   const ttl = {
     allowedMs: options.authorizationWebhookCacheAuthorizedTtl ?? 300_000,
     otherMs: options.authorizationWebhookCacheUnauthorizedTtl ?? 30_000,
@@ -134,13 +134,13 @@ function urlClient({ clock, https }: Pick<Parts, 'clock' | 'https'>): WebhookCli
 
 /** The issuer of the `--oidc-*` flags, and a config parser that rejects conflicts with flags. */
 function readFlags(options: Options): AuthenticationConfig & {
-  readonly configOf: (text: string, warn: Warn) => AuthenticationConfig;
+  readonly configOf: (text: string) => AuthenticationConfig;
 } {
   const { serviceAccountIssuer = SERVICE_ACCOUNT_SETTINGS.serviceAccountIssuer.default } = options;
   const { serviceAccountIssuers: ownIssuers = [serviceAccountIssuer] } = options;
   const issuers = [oidcIssuerOf(options, ownIssuers) ?? []].flat();
-  const configOf = (text: string, warn: Warn): AuthenticationConfig => {
-    const config = parseAuthenticationConfig(text, ownIssuers, warn);
+  const configOf = (text: string): AuthenticationConfig => {
+    const config = parseAuthenticationConfig(text, ownIssuers);
     if (config.issuers.length > 0 && issuers.length > 0) {
       throw new Error('"jwt" cannot be combined with the --oidc-* flags');
     }

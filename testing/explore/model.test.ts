@@ -30,7 +30,9 @@ t.test('a broken scenario names file and line', (t) => {
     'steps: [{ run: a }]\nimages: { a: sh }\nworkloads: false': ':3: workloads: "images" needs',
     'steps: [{ run: a }]\nwebhooks:\n  port: web': ':3: webhooks.port: expected',
     [`steps: []\n---${'\n'.repeat(60)}`]: ':1: steps: at least one step',
-    'steps: [{ run: a }]\n---\nsteps: []': ':2: a scenario is a single YAML document',
+    'steps: [{ run: a }]\n---\nsteps: []': ':3: a scenario is a single YAML document',
+    'steps: [{ run: a }]\n--- { steps: [] }': ':2: a scenario is a single YAML document',
+    'steps: [{ run: a }]\n...\nsteps: []': ':3: a scenario is a single YAML document',
   };
   const folder = t.testdir(Object.fromEntries(Object.keys(cases).entries()));
   for (const [index, message] of Object.values(cases).entries()) {

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { featureGatesOf, type FeatureSettings } from '../../apiserver/features';
 import { ConfigError, ConfigField } from '../../apiserver/machinery/config-field';
 import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
-import { parseYaml } from '../../apiserver/machinery/yaml';
+import { firstDocumentOf, parseYaml } from '../../apiserver/machinery/yaml';
 import { utf8 } from '../../base/encoding/bytes';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
@@ -46,15 +46,14 @@ export function readScenario(
 ): Scenario {
   const text = readText(file);
   const locate = (field: string): string => `${file}:${lineOfField(text, field)}`;
-  const parsed = parseYaml(utf8(text));
+  const { text: first, secondLine } = firstDocumentOf(text);
+  const parsed = parseYaml(utf8(first));
   if (parsed.kind === 'invalid') {
     const [prefix = '', line = '1'] = /^yaml: line (\d+): /.exec(parsed.message) ?? [];
     throw invalid(`${file}:${line}`, parsed.message.slice(prefix.length));
   }
-  const second = /^[^\s#%-].*\n(?:.*\n)*?(?=---.*\n(?:[ \t]*(?:#.*)?\n)*[ \t]*[^\s#])/m.exec(text);
-  if (second !== null) {
-    const line = text.slice(0, second.index + second[0].length).split('\n').length;
-    throw invalid(`${file}:${line}`, 'a scenario is a single YAML document');
+  if (secondLine !== undefined) {
+    throw invalid(`${file}:${secondLine}`, 'a scenario is a single YAML document');
   }
   const [duplicate] = parsed.duplicateFields;
   if (duplicate !== undefined) {

@@ -1,6 +1,7 @@
 /** Reads etcd's `--config-file`: YAML whose keys are the flags' names, except for TLS. */
 import { existsSync } from 'node:fs';
 import { parseDocument } from 'yaml';
+import { onlyDocumentOf } from '../../../apiserver/machinery/config-field';
 import { parseYaml } from '../../../apiserver/machinery/yaml';
 import { utf8 } from '../../../base/encoding/bytes';
 import { loadConfigFile } from '../../../setup/settings/config-file';
@@ -58,7 +59,8 @@ export interface ConfigFile {
 
 /** Throws a `CommandError` that names the file. */
 export function readConfigFile(file: string): ConfigFile {
-  return loadConfigFile('configuration file', file, (text) => {
+  return loadConfigFile('configuration file', file, (whole) => {
+    const text = onlyDocumentOf(whole);
     const parsed = parseYaml(utf8(text));
     if (parsed.kind !== 'parsed') throw new Error(parsed.message);
     const flags = new GoFlags(MEMBER_FLAGS, []);

@@ -86,6 +86,16 @@ t.test('a configuration file can enable self-healing', (t) => {
   t.end();
 });
 
+t.test('a configuration file has one document, and empty ones do not count', (t) => {
+  const load = (text: string) => translate(`--config-file ${fileWith(text)}`);
+  t.throws(
+    () => load('name: a\n---\nclient-transport-security: {client-cert-auth: true}'),
+    /line 3: a second YAML document/,
+  );
+  t.equal(load('---\n# head\n---\nname: 007\n---\n').options.bootstrap.name, '007');
+  t.end();
+});
+
 t.test('--hold-format fails, even beside a configuration file', (t) => {
   const beside = (text: string, line: string, variables = {}) =>
     translate(`--config-file ${fileWith(text)} ${line}`, variables);
