@@ -206,6 +206,7 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
     [encrypt(['"*.*"', '{identity: {}}'], ['secrets']), /masked by earlier rule/],
     [audit('resources: [{group: apps/v1}]'), /without a version/],
     [audit('resources: [{resourceNames: [a]}]'), /at least one resource/],
+    [audit('level: RequestResponse'), /duplicate field "rules\[0\].level".* missing "- "/],
     [audit('verb: [get]'), /"rules\[0\].verb" resembles "verbs".* Correct or remove it/],
     [audit('nonResourceUrls: [/a]'), /resembles "nonResourceURLs"/],
     [audit('users:jane'), /resembles "users"/],

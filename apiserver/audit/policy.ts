@@ -82,7 +82,9 @@ export function parseAuditPolicy(
 ): AuditPolicy {
   const form = { apiVersion: 'audit.k8s.io/v1', kind: 'Policy' };
   const names = ['metadata', 'rules', 'omitStages', 'omitManagedFields'] as const;
-  const policy = parseConfig(text, { types: [form], isLenient: true, warn }, ...names);
+  // A forgotten "- " merges two rules, and the second one's level would count for both.
+  const reading = { isLenient: true, rejectsRepeats: true, warn };
+  const policy = parseConfig(text, { types: [form], ...reading }, ...names);
   policy.metadata.warnOfOthers(...METADATA_FIELDS);
   const common = {
     omitStages: stagesOf(policy.omitStages),

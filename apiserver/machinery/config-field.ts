@@ -41,6 +41,8 @@ export interface Reading {
   readonly warn?: Warn | undefined;
   /** Warns of unknown and repeated fields, instead of rejecting them. The last value counts. */
   readonly isLenient?: boolean;
+  /** Rejects a repeated field although the reading is lenient. A key may still override a merge. */
+  readonly rejectsRepeats?: boolean;
   readonly bytesMax?: number;
 }
 
@@ -193,11 +195,12 @@ export function readConfig(text: string, reading: Reading = {}): ConfigField {
   const repeated = parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`);
   // Beside the repeated keys, these include those that a merge sets as well.
   const { duplicateErrors = [] } = parsed;
-  if (reading.isLenient === true) {
+  const isRepeatRejected = reading.rejectsRepeats === true && repeated.length > 0;
+  if (reading.isLenient === true && !isRepeatRejected) {
     const problems = duplicateErrors.length > repeated.length ? duplicateErrors : repeated;
     for (const problem of problems) reading.warn?.(problem);
   } else if (repeated[0] !== undefined) {
-    throw new ConfigError(`${repeated[0]}: remove one of the two`);
+    throw new ConfigError(`${repeated[0]}: remove one of the two, or add a missing "- "`);
   } else if (duplicateErrors[0] !== undefined) {
     throw new ConfigError(`${duplicateErrors[0]}: ${OVERRIDDEN_MERGE}`);
   }

@@ -43,7 +43,9 @@ t.test('each kind of file is as strict as in kube-apiserver, and audit rules str
     const check = (): void => checkApiFiles(options, (message) => warnings.push(message));
     // kube-apiserver ignores such a field, which widens the rule.
     const isNearMiss = title.startsWith('wrong case rules[');
-    if (verdict === 'fails' || isNearMiss) {
+    // kube-apiserver takes the last value, which may belong to another rule.
+    const isAmbiguous = flag === 'audit-policy-file' && title.startsWith('repeated');
+    if (verdict === 'fails' || isNearMiss || isAmbiguous) {
       t.throws(check, { message: /^Cannot load the / }, name);
       continue;
     }
@@ -62,7 +64,7 @@ t.test('a file with mistakes has the effect that it has in kube-apiserver', (t) 
     followWebhookTarget(sample('authorization-webhook-config-file', title), context)().headers;
   t.same(hook('no mistake'), { authorization: 'Bearer secret' });
   t.same(hook('wrong case Users'), {}, 'no credentials without the user');
-  const rules = 'rules: [{level: None, level: Request, only: [list]}]';
+  const rules = 'rules: [{level: Request, only: [list]}]';
   const auditPolicyFile = fileOf(`apiVersion: audit.k8s.io/v1\nkind: Policy\n${rules}`);
   const decision = openAuditLog(
     { ...DEFAULTS, auditPolicyFile, auditLogPath: '-' },
@@ -72,7 +74,7 @@ t.test('a file with mistakes has the effect that it has in kube-apiserver', (t) 
     verb: 'get',
     target: { kind: 'nonResource', path: '/' },
   });
-  t.equal(decision?.level, 'Request', 'the last value counts, and an unknown field does not');
+  t.equal(decision?.level, 'Request', 'an unknown field does not count');
   t.end();
 });
 
