@@ -32,10 +32,7 @@ function request(options: {
   };
 }
 
-const tokens = parseTokenFile(
-  // The last entry of a token wins.
-  'secret-a,old,u0,system:masters\nsecret-a,alice,u1,"dev,ops"\n# note\nsecret-b,bob,u2\n',
-);
+const tokens = parseTokenFile('secret-a,alice,u1,"dev,ops"\n# note\nsecret-b,bob,u2\n');
 const options = {
   authenticators: [new X509Authenticator(), new StaticTokenAuthenticator(tokens)],
   allowAnonymous: true,
@@ -100,6 +97,10 @@ t.test('an error in a token file names the line without quoting it', (t) => {
   t.throws(() => parseTokenFile('a,b,c\nonly-a-token\n'), {
     message: /^line 2/,
   });
+  t.throws(() => parseTokenFile('hush,a,1\nhush,b,2'), {
+    message: /^line 2: .*same token(?!.*hush)/,
+  });
+  t.throws(() => parseTokenFile('hush,a,1,dev,ops'), { message: /^line 1: .*groups need quotes/ });
   t.doesNotThrow(() => parseTokenFile(''));
   t.end();
 });

@@ -24,11 +24,14 @@ export function parseTokenFile(text: string, warn?: Warn): readonly StaticToken[
       skip_records_with_empty_values: true,
       trim: true,
       on_record: (record, { lines }) => {
-        const problem = problemOf(record);
+        const problem = problemOf(record, seen);
         if (problem !== undefined) throw invalid(lines, problem);
-        for (const mistake of mistakesOf(record, seen)) warn?.(`line ${lines}: ${mistake}`);
-        seen.add(record[0] ?? '');
-        if (record[0] !== '' && !isHeader(record)) tokens.push(tokenOf(record));
+        const [token = ''] = record;
+        if (token === '') warn?.(`line ${lines}: the token is empty, so the line is ignored`);
+        else if (!isHeader(record)) {
+          seen.add(token);
+          tokens.push(tokenOf(record));
+        }
         return null;
       },
     });
@@ -38,20 +41,15 @@ export function parseTokenFile(text: string, warn?: Warn): readonly StaticToken[
   return tokens;
 }
 
-function problemOf(record: readonly string[]): string | undefined {
+function problemOf(record: readonly string[], seen: ReadonlySet<string>): string | undefined {
   if (record.length < 3) return 'fewer than three comma-separated fields';
   if (record[1] === '') return 'the user name is empty';
-  return undefined;
-}
-
-/** What Kubernetes accepts, although it cannot be meant. */
-function* mistakesOf(record: readonly string[], seen: ReadonlySet<string>): Generator<string> {
-  const [token = ''] = record;
-  if (token === '') yield 'the token is empty, so the line is ignored';
-  else if (seen.has(token)) yield 'the token is repeated, and its last line counts';
+  // Kubernetes accepts these two: it logs one user in as another, or drops groups.
+  if (seen.has(record[0] ?? '')) return 'an earlier line has the same token';
   if (record.slice(4).some((field) => field !== '')) {
-    yield 'columns after the fourth are ignored: several groups need quotes';
+    return 'more than four fields: several groups need quotes';
   }
+  return undefined;
 }
 
 /** A spreadsheet's header row must not make "token" a valid credential. */

@@ -5,7 +5,7 @@ import t from 'tap';
 import { ManualClock } from '../../../../base/test-support/manual-clock';
 import { nullLogger } from '../../../../base/ports/logger';
 import { openAuditLog } from '../../../../runtime/apiserver/audit-log';
-import { checkApiFiles, loadTokens } from '../../../../runtime/apiserver/check-options';
+import { checkApiFiles } from '../../../../runtime/apiserver/check-options';
 import { followWebhookTarget } from '../../../../setup/kubeconfig/webhook-kubeconfig';
 import { prepareCluster } from '../../../../supervisor/start-cluster';
 import { configCases } from './cases';
@@ -34,7 +34,7 @@ function sample(flag: string, title: string): string {
   return fileOf(found?.text ?? '');
 }
 
-t.test('each kind of file is as strict as in kube-apiserver, and audit rules stricter', (t) => {
+t.test('each kind of file is as strict as in kube-apiserver, or stricter', (t) => {
   for (const { flag, title, text, verdict, named } of CASES) {
     const name = `${flag}: ${title}`;
     const mode = flag.startsWith('authorization') && { authorizationMode: 'Webhook' as const };
@@ -43,8 +43,8 @@ t.test('each kind of file is as strict as in kube-apiserver, and audit rules str
     const check = (): void => checkApiFiles(options, (message) => warnings.push(message));
     // kube-apiserver ignores such a field, which widens the rule.
     const isNearMiss = title.startsWith('wrong case rules[');
-    // kube-apiserver takes the last value, which may belong to another rule.
-    const isAmbiguous = flag === 'audit-policy-file' && title.startsWith('repeated');
+    // kube-apiserver takes the last value, which may be another rule's or user's, or drops groups.
+    const isAmbiguous = !flag.includes('webhook') && /^(repeated|fifth column)/.test(title);
     if (verdict === 'fails' || isNearMiss || isAmbiguous) {
       t.throws(check, { message: /^Cannot load the / }, name);
       continue;
@@ -57,8 +57,6 @@ t.test('each kind of file is as strict as in kube-apiserver, and audit rules str
 });
 
 t.test('a file with mistakes has the effect that it has in kube-apiserver', (t) => {
-  const [token] = loadTokens(sample('token-auth-file', 'fifth column'));
-  t.same(token?.user.groups, ['x'], 'only the first of unquoted groups counts');
   const context = { clock: new ManualClock(), logger: nullLogger, signal: undefined };
   const hook = (title: string) =>
     followWebhookTarget(sample('authorization-webhook-config-file', title), context)().headers;
