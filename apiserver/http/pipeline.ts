@@ -47,7 +47,7 @@ import type { Handler, Interceptor, OpenContext, RequestContext } from './reques
 import { newRequestRecord } from './filters/request-record';
 import { errorResponse, textResponse, withHeaders } from './encoding/respond';
 import { StoreSilence } from './filters/store-silence';
-import { whileTokenLasts } from './filters/token-lifetime';
+import { whileTokenLasts } from './filters/access-lifetime';
 import { Warnings } from './encoding/warnings';
 
 export interface PipelineParts extends FlowControlParts {
