@@ -3,6 +3,7 @@
  * impersonation (K63, K67 to K70).
  */
 import t from 'tap';
+import type { AuthorizationDecision } from './auth';
 import {
   ACCOUNTS,
   as,
@@ -11,10 +12,11 @@ import {
   grant,
   ISSUER,
   make,
+  RBAC,
   reviewed,
   startGuarded,
 } from './test-support/guarded-api';
-import { MASTER, type TestAnswer, type TestApi } from './test-support/test-api';
+import { MASTER, startTestApi, type TestAnswer, type TestApi } from './test-support/test-api';
 
 /** Creates a service account and a token for it. */
 async function newToken(
@@ -282,4 +284,52 @@ t.test('impersonation needs a permission for each impersonated attribute (K69)',
     t.match(answer.json, { code: 403, message: `resource "${resource}"` });
   }
   t.match((await whoami(MASTER, { 'impersonate-group': 'a' })).json, { code: 500 });
+});
+
+t.test('a watch ends with the permission to watch, or to impersonate (K72)', async (t) => {
+  const api = await startGuarded(t);
+  const secrets = '/api/v1/namespaces/default/secrets';
+  const url = `${secrets}?watch=1&timeoutSeconds=9999`;
+  const rule = (verb: string, resource: string) => ({
+    rules: [{ apiGroups: [''], resources: [resource], verbs: [verb] }],
+  });
+  await grant(api, 'jane', rule('watch', 'secrets'));
+  await grant(api, 'kept', rule('watch', 'secrets'));
+  await grant(api, 'actor', rule('impersonate', 'users'));
+  const revoked = [
+    { 'x-user': 'jane' },
+    { 'x-user': 'actor', 'impersonate-user': 'kept' },
+    { 'x-user': 'root,system:masters', 'impersonate-user': 'jane' },
+  ];
+  const watches = await Promise.all(revoked.map((headers) => api.watch(url, { headers })));
+  const kept = await api.watch(url, { headers: { 'x-user': 'kept' } });
+  for (const user of ['jane', 'actor']) {
+    await as(api, MASTER, ['DELETE', `${RBAC}/clusterrolebindings/for-${user}`]);
+  }
+  for (const headers of revoked) {
+    const isDenied = async () =>
+      (await api.call('GET', `${url}&resourceVersion=x`, { headers })).status === 403;
+    await eventually('a new watch is denied', isDenied);
+  }
+  api.clock.advance(10_000);
+  await make(api, secrets, { metadata: { name: 'after' } });
+  for (const watch of watches) t.ok(await watch.ended());
+  t.equal((await kept.next()).object.metadata.name, 'after');
+});
+
+t.test('a watch outlasts an outage of its authorizer (K72)', async (t) => {
+  let decision: AuthorizationDecision = { isAllowed: true, reason: '' };
+  const authorize = ({ verb }: { verb: string }) =>
+    Promise.resolve(verb === 'watch' ? decision : { isAllowed: true, reason: '' });
+  const api = await startTestApi(t, { authorizer: () => ({ authorize }) });
+  const maps = '/api/v1/namespaces/default/configmaps';
+  const headers = { 'impersonate-user': 'jane' };
+  const watch = await api.watch(`${maps}?watch=1&timeoutSeconds=9999`, { headers });
+  decision = { isAllowed: false, reason: '', failure: 'the webhook is down' };
+  api.clock.advance(10_000);
+  await api.post(maps, { metadata: { name: 'a' } });
+  t.equal((await watch.next()).object.metadata.name, 'a');
+  decision = { isAllowed: false, reason: '' };
+  api.clock.advance(10_000);
+  t.ok(await watch.ended());
 });

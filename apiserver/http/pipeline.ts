@@ -47,7 +47,7 @@ import type { Handler, Interceptor, OpenContext, RequestContext } from './reques
 import { newRequestRecord } from './filters/request-record';
 import { errorResponse, textResponse, withHeaders } from './encoding/respond';
 import { StoreSilence } from './filters/store-silence';
-import { whileTokenLasts } from './filters/access-lifetime';
+import { whileAccessLasts } from './filters/access-lifetime';
 import { Warnings } from './encoding/warnings';
 
 export interface PipelineParts extends FlowControlParts {
@@ -300,9 +300,9 @@ async function authentication(
   parts.metrics.authenticatedUsers.increment([userLabel(user.name)]);
   context.record.user = user;
   context.user = user;
+  if (!isLongRunning(context.info)) return next(context);
   const expiresMs = result.kind === 'user' ? result.expiresMs : undefined;
-  if (expiresMs === undefined || !isLongRunning(context.info)) return next(context);
-  return whileTokenLasts(parts, context, expiresMs, next);
+  return whileAccessLasts(parts, context, expiresMs, next);
 }
 
 /** Replaces the user with the impersonated one, if the caller has permission (K69). */
