@@ -320,3 +320,17 @@ t.test('metrics have the names that dashboards use (K65)', async (t) => {
   t.match(text, /^authenticated_user_requests\{username="admin"\} [1-9]/m);
   t.match(text, /^authorization_attempts_total\{result="allowed"\} [1-9]/m);
 });
+
+t.test('no request succeeds unlogged while the audit log is behind', async (t) => {
+  const { log } = auditLogOf('rules: [{level: None, verbs: [list]}, {level: Metadata}]');
+  let isBehind = false;
+  const api = await startTestApi(t, { auditLog: { ...log, isBehind: () => isBehind } });
+  const create = () => api.post(CM, { metadata: { name: 'a' } });
+  isBehind = true;
+  t.match(await create(), { status: 429, headers: { 'retry-after': '1' } });
+  t.same((await api.get(CM)).json.items, [], 'what the policy omits is served');
+  t.equal((await api.get('/livez')).status, 200);
+  t.match((await api.get('/metrics')).text, /^apiserver_audit_requests_rejected_total [1-9]/m);
+  isBehind = false;
+  t.equal((await create()).status, 201);
+});

@@ -104,12 +104,14 @@ t.test('lines wait within a bound while the audit log is replaced', async (t) =>
   truncateSync(auditLogPath, 20 * 2 ** 20);
   const options = { auditLogPath, auditPolicyFile, auditLogMaxsize: 20, auditLogMaxbackup: 0 };
   const log = openAuditLog(options, { clock: new ManualClock(), logger: nullLogger })!;
-  const line = 'x'.repeat(6 * 2 ** 20);
-  const taken = ['being written', line, line, line].map((each) => log.write(each));
-  t.same(taken, [true, true, true, false]);
+  const line = 'x'.repeat(14 * 2 ** 20);
+  const lines = ['being written', line, line, line, line, line];
+  const outcomes = lines.map((each) => (!log.write(each) ? 'dropped' : log.isBehind?.()));
+  t.same(outcomes, [false, false, true, true, true, 'dropped']);
   t.equal(readdirSync(directory).length, 2, 'no request has waited for the disk');
   await log.close();
-  t.match(readFileSync(auditLogPath, 'latin1').slice(2 * line.length), /dropped/);
+  await pollUntil(() => readFileSync(auditLogPath, 'latin1').includes('dropped'));
+  t.equal(log.isBehind?.(), false);
 });
 
 t.test('the audit log goes on under its name, whatever others do to the file', async (t) => {

@@ -1,8 +1,8 @@
 /**
  * The file of `--audit-log-path`: lines are appended, and when the file is full it gets the time
- * into its name and a new one begins. Requests do not wait for the disk: lines that it does not
- * take in time are dropped, counted, and missed in the file itself. Standard output, a pipe or a
- * device is never rotated.
+ * into its name and a new one begins. Requests do not wait for the disk, but are rejected while it
+ * is far behind. Lines that exceed the queue even so are dropped, counted, and missed in the file
+ * itself. Standard output, a pipe or a device is never rotated.
  *
  *   audit.log   audit-2026-01-31T12-00-00.000.log   …
  */
@@ -20,15 +20,17 @@ import { AUDIT_TO_STDOUT, auditWarning } from './audit-options';
 import { readBuiltinResources } from './builtin-resources';
 import { loadConfigFile } from '../../setup/settings/config-file';
 
+/** Enough for some hundred requests with large objects. */
+const BEHIND_LENGTH = 16 * 1024 * 1024;
 const QUEUE = {
-  // Enough for some hundred requests with large objects.
-  queuedMax: 16 * 1024 * 1024,
+  // The requests that have begun still add their events.
+  queuedMax: 4 * BEHIND_LENGTH,
   describeDropped: (count: number): string => droppedLine('json', count),
 };
 /** How long a stop waits for the disk. */
 const LAST_LINES_MS = 1_000;
 
-type Writer = Pick<LineWriter, 'write' | 'flush'>;
+type Writer = Pick<LineWriter, 'write' | 'flush' | 'queuedLength'>;
 
 export interface FileAuditLog extends AuditLog {
   /** Resolves when all lines have been handed to the operating system. */
@@ -50,6 +52,7 @@ export function openAuditLog(
     return {
       policy,
       write: (line) => writer.write(line),
+      isBehind: () => writer.queuedLength >= BEHIND_LENGTH,
       close: () => writer.flush(LAST_LINES_MS),
     };
   } catch (error) {
@@ -81,6 +84,9 @@ function streamWriter(fd: number): Writer {
   return {
     write: (line) => writer.write(escapeControls(line)),
     flush: (timeoutMs) => writer.flush(timeoutMs),
+    get queuedLength() {
+      return writer.queuedLength;
+    },
   };
 }
 

@@ -17,9 +17,10 @@ import type { ApiServerLimits } from '../../limits';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseJson } from '../../machinery/json';
 import type { Json } from '../../machinery/object';
-import { isApiError, type ApiError, type Status } from '../../machinery/status';
+import { isApiError, tooManyRequests, type ApiError, type Status } from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
 import { isProtobuf, parseProtobuf, type BuiltinTypes } from '../../schema';
+import { isProbe } from '../endpoints/health';
 import { authorizationAttributes } from './authorization';
 import type { ApiMetrics } from './metrics';
 import { observedBody } from './observed-body';
@@ -31,6 +32,8 @@ export interface AuditLog {
   readonly policy: AuditPolicy;
   /** Takes a line without its newline. Returns false if the line was dropped. */
   readonly write: (line: string) => boolean;
+  /** While this returns true, requests that the policy would log get 429. */
+  readonly isBehind?: () => boolean;
 }
 
 export interface AuditParts {
@@ -59,6 +62,12 @@ async function written(
   const attributes = authorizationAttributes(context);
   const decision = auditLog.policy.decide(attributes);
   if (decision.level === 'None') return next(context);
+  const { path } = context.info;
+  // A failed probe may cause a restart, which would lose the waiting events.
+  if (auditLog.isBehind?.() === true && !isProbe(path) && path !== '/metrics') {
+    parts.metrics.auditRejections.increment();
+    throw tooManyRequests('The audit log is not written fast enough, please try again later.');
+  }
   const audit = new RequestAudit(parts, context, { attributes, decision });
   if (!hasOneEvent(context)) audit.log('RequestReceived');
   try {

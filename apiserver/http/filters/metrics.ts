@@ -20,6 +20,7 @@ export interface ApiMetrics {
   readonly decisions: Counter;
   readonly auditEvents: Counter;
   readonly auditErrors: Counter;
+  readonly auditRejections: Counter;
 }
 
 /** Labels that name a request's target, in the order of {@link ApiMetrics.durations}. */
@@ -105,6 +106,7 @@ type AccessCounters = Pick<
   | 'decisions'
   | 'auditEvents'
   | 'auditErrors'
+  | 'auditRejections'
 >;
 
 /** Counters for authentication, authorization and audit. */
@@ -124,6 +126,10 @@ function accessCounters(
     ),
     auditEvents: counter('apiserver_audit_event_total', 'Audit events.'),
     auditErrors: counter('apiserver_audit_error_total', 'Audit events dropped.'),
+    auditRejections: counter(
+      'apiserver_audit_requests_rejected_total',
+      'Requests rejected because the audit log is behind.',
+    ),
   };
 }
 

@@ -53,6 +53,11 @@ export class LineWriter {
     return this.#dropped;
   }
 
+  /** The length of the lines that wait for the write in flight. */
+  get queuedLength(): number {
+    return this.#queuedLength;
+  }
+
   /** Queues a line, given without its line feed; false if it was dropped. */
   write(line: string): boolean {
     if (this.#queuedLength + line.length > this.#queuedMax) {
