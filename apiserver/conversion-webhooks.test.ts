@@ -212,7 +212,7 @@ t.test('a list converts each revision once, in batches, and selects afterwards',
 
 t.test('a webhook that cannot handle batches gets one object at a time', async (t) => {
   const { v2, widget, store, respond } = await install();
-  await store([widget('v1', 'a'), widget('v2', 'b'), widget('removed', 'c', { size: 3 })]);
+  await store([widget('v1', 'a'), widget('v2', 'b'), widget('v1', 'c', { size: 3 })]);
   respond(({ json }) => {
     const objects = objectsAt(json, 'request', 'objects').slice(0, 1);
     return convertWidgets({ ...json, request: { ...objectAt(json, 'request'), objects } });

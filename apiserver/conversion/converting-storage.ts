@@ -20,7 +20,7 @@ import {
   type WriteOptions,
 } from '../storage';
 import type { StorageConversion } from './conversion';
-import type { ConversionCache } from './conversion-cache';
+import type { CachePartition, ConversionCache } from './conversion-cache';
 import { convertedList } from './converted-list';
 import { convertedWatch } from './converted-watch';
 import { VersionReader } from './version-reader';
@@ -31,18 +31,29 @@ export class ConvertingStorage implements Storage {
   readonly #storage: Storage;
   readonly #cache: ConversionCache;
   readonly #watches = new Set<() => void>();
+  #partition: CachePartition;
   #reader: VersionReader;
 
   constructor(storage: Storage, conversion: StorageConversion, cache: ConversionCache) {
     this.resource = storage.resource;
     this.#storage = storage;
     this.#cache = cache;
-    this.#reader = new VersionReader(conversion, cache.newPartition());
+    this.#partition = cache.newPartition();
+    this.#reader = new VersionReader(conversion, this.#partition);
   }
 
   /** Forgets what was converted. Watches continue, so this must not add or remove the webhook. */
   replaceConversion(conversion: StorageConversion): void {
-    this.#reader = new VersionReader(conversion, this.#cache.newPartition());
+    this.#partition = this.#cache.newPartition();
+    this.#reader = new VersionReader(conversion, this.#partition);
+  }
+
+  /** A view with a more tolerant conversion. It uses this one's results, and adds none to them. */
+  tolerating(conversion: StorageConversion): Storage {
+    const known = this.#partition;
+    const own = this.#cache.newPartition();
+    const layered: CachePartition = { ...own, get: (key) => known.get(key) ?? own.get(key) };
+    return new ConvertingStorage(this.#storage, conversion, { newPartition: () => layered });
   }
 
   /** Ends all watches without an error, so that their clients resume them. */

@@ -138,8 +138,12 @@ export class Router {
     const { definition } = resource;
     noteDeprecation(context, definition.custom?.warning);
     checkCustomRoute(context, definition);
-    if (!this.#parts.isOwn(context.request)) await resource.checkMigration?.(context);
-    return this.#answerStored(context, resource);
+    const isOwn = this.#parts.isOwn(context.request);
+    if (!isOwn) await resource.checkMigration?.(context);
+    const isCollecting = isOwn && info.verb === 'patch' && context.request.query.has('unconverted');
+    const { forDeletion = resource } = resource;
+    const isDeleting = isCollecting || info.verb === 'delete' || info.verb === 'deletecollection';
+    return this.#answerStored(context, isDeleting ? forDeletion : resource);
   }
 
   #answerResource(context: ResourceRequestContext): Promise<ApiResponse> {

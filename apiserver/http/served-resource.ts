@@ -54,6 +54,8 @@ export interface ServedResource {
   readonly store: RegistryStore;
   /** For a custom resource: reads objects in their stored version, without conversion. */
   readonly unconverted?: Pick<RegistryStore, 'get' | 'list' | 'watch'>;
+  /** For a custom resource: also deletes the objects that a removed version leaves unreadable. */
+  readonly forDeletion?: ServedResource;
   /** For a custom resource: warns if objects are stored in a removed version. */
   readonly checkMigration?: (context: ResourceRequestContext) => Promise<void>;
   readonly printer: TablePrinter;

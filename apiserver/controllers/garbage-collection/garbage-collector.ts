@@ -291,8 +291,9 @@ export class GarbageCollector implements Controller, Observer {
   async #patch(
     { resource, metadata }: GraphNode,
     changes: { readonly [field: string]: Json },
-    query: Readonly<Record<string, string>> = {},
+    flags: Readonly<Record<string, string>> = {},
   ): Promise<ObjectMeta> {
+    const query = { ...flags, ...UNCONVERTED };
     const { uid = '', resourceVersion = '' } = metadata;
     const body = { metadata: { uid, resourceVersion, ...changes } };
     const path = objectPath(resource, metadata);

@@ -4,7 +4,7 @@
  * Without a webhook, converting changes only `apiVersion`.
  */
 import { assert } from '../../../base/assert';
-import type { StorageConversion } from '../../conversion';
+import { ConversionError, type StorageConversion } from '../../conversion';
 import { selectableFieldsOf } from '../../machinery/field-selector';
 import { apiVersionOf, type KubernetesObject } from '../../machinery/object';
 import { withMetadata, type ResourceDefinition, type ResourceVersions } from '../../registry';
@@ -13,6 +13,15 @@ import { untypedFormat } from '../../storage';
 import { pruned, type CustomResourceDefinition } from '../schema';
 import type { ConversionWebhooks } from './conversion-webhooks';
 import { conformStored } from './stored-metadata';
+
+/** What a DELETE and the garbage collector change. */
+const DELETION_METADATA = [
+  'deletionTimestamp',
+  'deletionGracePeriodSeconds',
+  'generation',
+  'finalizers',
+  'ownerReferences',
+] as const;
 
 /** The versions of a CRD in one of its states. */
 export class CustomVersions implements ResourceVersions {
@@ -60,6 +69,37 @@ export class CustomVersions implements ResourceVersions {
 
   /** How a served version reads and writes storage. */
   storageConversion(version: ResourceDefinition): StorageConversion {
+    const lossy = this.#lossyConversion(version);
+    const fromStorage = (stored: KubernetesObject): KubernetesObject => {
+      if (!this.#isStranded(stored)) return lossy.fromStorage(stored);
+      throw new ConversionError(
+        `request to convert CR from an invalid group/version: ${stored.apiVersion ?? ''}`,
+      );
+    };
+    return { ...lossy, fromStorage };
+  }
+
+  /**
+   * How the steps of a deletion read and write storage. They also work on a stranded object, and
+   * write only their own metadata to it, so it is whole again when its version is restored.
+   */
+  deletionConversion(version: ResourceDefinition): StorageConversion {
+    const restore = (object: KubernetesObject, stored: KubernetesObject): KubernetesObject => {
+      if (!this.#isStranded(stored)) return object;
+      const changes = DELETION_METADATA.map((name) => [name, object.metadata[name]] as const);
+      return withMetadata(stored, Object.fromEntries(changes));
+    };
+    return { ...this.#lossyConversion(version), restore };
+  }
+
+  /** Whether an object is in a removed version, and needs a webhook or would lose a field. */
+  #isStranded(stored: KubernetesObject): boolean {
+    if (this.#schemas.has(stored.apiVersion)) return false;
+    const relabelled = { ...stored, apiVersion: this.#storageApiVersion };
+    return this.#crd.declaresWebhook || this.#pruned(relabelled) !== relabelled;
+  }
+
+  #lossyConversion(version: ResourceDefinition): StorageConversion {
     const apiVersion = apiVersionOf(version);
     const { webhook, isNamespaced } = this.#crd;
     const declared = version.custom?.selectableFields;

@@ -61,6 +61,8 @@ export interface CustomResourceDefinition {
   readonly versions: readonly DefinitionVersion[];
   /** `spec.conversion.webhook`; undefined if no conversion ever calls one. */
   readonly webhook: JsonObject | undefined;
+  /** Whether the strategy is `Webhook`, even if only one version is left. */
+  readonly declaresWebhook: boolean;
   /** Whether its objects are served. */
   readonly isEstablished: boolean;
   /** Whether it is being deleted, in which case creates are rejected. */
@@ -75,7 +77,8 @@ export function readDefinition(object: KubernetesObject): CustomResourceDefiniti
   const versions = objectsAt(spec, 'versions')
     .map(readVersion)
     .map((version) => (isUnpruned ? { ...version, schema: unpruned(version.schema) } : version));
-  const hasWebhook = textAt(spec, 'conversion', 'strategy') === 'Webhook' && versions.length > 1;
+  const declaresWebhook = textAt(spec, 'conversion', 'strategy') === 'Webhook';
+  const hasWebhook = declaresWebhook && versions.length > 1;
   return {
     name,
     uid,
@@ -85,6 +88,7 @@ export function readDefinition(object: KubernetesObject): CustomResourceDefiniti
     names: readNames(objectAt(object, 'status', 'acceptedNames')),
     versions,
     webhook: hasWebhook ? objectAt(spec, 'conversion', 'webhook') : undefined,
+    declaresWebhook,
     isEstablished: hasCondition(object, 'Established'),
     // The condition turns false once the objects are gone. A new one would then be left behind.
     isTerminating:

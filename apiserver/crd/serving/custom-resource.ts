@@ -117,6 +117,10 @@ export class CustomResource {
     this.#served = opened.map(({ resource, storage }) => ({
       ...serve(resource, { storage, versions }),
       unconverted: serve(resource, { storage: shared, versions }).store,
+      forDeletion: serve(resource, {
+        storage: storage.tolerating(versions.deletionConversion(resource)),
+        versions,
+      }),
       checkMigration: (context) => unmigrated.check(context),
     }));
     for (const [version, known] of before) {

@@ -22,7 +22,12 @@ const versionsOf = (...names: string[]) =>
 async function start(t: Test, options: Pick<ApiServerOptions, 'withoutCache'> = {}) {
   const api = await startTestApi(t, {
     ...options,
-    controllers: ['definition-names', 'definition-removal'],
+    controllers: [
+      'definition-names',
+      'definition-removal',
+      'garbage-collection',
+      'namespace-deletion',
+    ],
     control: { faults: true },
   });
   const patch = (url: string, body: object) => api.patch(url, 'merge', body);
@@ -43,14 +48,14 @@ async function start(t: Test, options: Pick<ApiServerOptions, 'withoutCache'> = 
   await apply('v1');
   await patch(CRD, { spec: { versions: versionsOf('v2', 'v1') } });
   await untilStatus('v2', 200);
-  const removeV1 = async () => {
+  const removeV1 = async (spec: object = {}) => {
     await patch(`${CRD}/status`, { status: { storedVersions: ['v2'] } });
-    await patch(CRD, { spec: { versions: versionsOf('v2') } });
+    await patch(CRD, { spec: { versions: versionsOf('v2'), ...spec } });
     await untilStatus('v1', 404);
   };
   const findings = async () =>
     (JSON.parse((await api.get('/keelson/v1/findings')).text) as FindingPage).items;
-  return { api, patch, apply, removeV1, findings };
+  return { api, patch, apply, removeV1, untilStatus, findings };
 }
 
 t.test('a complete migration is no finding', async (t) => {
@@ -112,3 +117,74 @@ for (const withoutCache of [false, true]) {
     await t.resolves(api.until(async () => !('warning' in (await api.get(WIDGET)).headers)));
   });
 }
+
+const schema = { openAPIV3Schema: { type: 'object', properties: { renamed: { type: 'string' } } } };
+const RENAMED = { versions: [{ ...versionsOf('v2')[0], schema }] };
+const webhook = { conversionReviewVersions: ['v1'], clientConfig: { url: 'https://127.0.0.1:1' } };
+
+for (const [why, spec] of Object.entries({
+  'would lose a field': RENAMED,
+  'needs its webhook': { conversion: { strategy: 'Webhook', webhook } },
+})) {
+  t.test(`an object that ${why} is not served until its version is back`, async (t) => {
+    const { api, patch, apply, removeV1, untilStatus, findings } = await start(t);
+    await removeV1(spec);
+    const message = 'request to convert CR from an invalid group/version: example.com/v1';
+    const failure = {
+      status: 500,
+      json: { message },
+      headers: { warning: [/restore the version/] },
+    };
+    t.match(await api.get(WIDGET), failure);
+    t.match(await api.get(widgets('v2')), failure);
+    t.match(await patch(WIDGET, { metadata: { labels: { a: 'b' } } }), failure);
+    t.match(await apply('v2', { spec: undefined }), failure);
+    const watch = await api.watch(`${widgets('v2')}?watch=1`);
+    t.match(await watch.next(), { type: 'ERROR', object: { code: 500, message } });
+    t.equal((await api.delete(`${WIDGET}?dryRun=All`)).status, 200);
+    t.match(await api.get(`${WIDGET}?resourceVersion=0`), failure, 'a deletion caches nothing');
+    t.match(await findings(), [{ kind: 'broken-migration', name: 'a' }]);
+    const conversion = { strategy: 'None', webhook: null };
+    await patch(CRD, { spec: { versions: versionsOf('v2', 'v1'), conversion } });
+    await untilStatus('v1', 200);
+    t.equal((await api.get(WIDGET)).json['spec'], 'x');
+  });
+}
+
+t.test('such an object can be deleted, and loses nothing while a finalizer holds it', async (t) => {
+  const { api, patch, removeV1, untilStatus } = await start(t);
+  const owners = '/api/v1/namespaces/default/configmaps';
+  const { uid } = (await api.post(owners, { metadata: { name: 'owner' } })).json.metadata;
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid }];
+  const managedFields = (await api.get(WIDGET)).json.metadata.managedFields;
+  await api.post('/api/v1/namespaces', { metadata: { name: 'other' } });
+  for (const [path, more] of Object.entries({
+    'default/held': { finalizers: ['example.com/hold'], ownerReferences, managedFields },
+    'other/b': {},
+  })) {
+    const [namespace, name] = path.split('/');
+    const metadata = { name, namespace, uid: path, ...more };
+    const value = JSON.stringify({
+      kind: 'Widget',
+      apiVersion: 'example.com/v1',
+      metadata,
+      spec: 'x',
+    });
+    const key = `/registry/example.com/widgets/${path}`;
+    await api.kv.commit([{ key: Buffer.from(key), value: Buffer.from(value) }]);
+  }
+  await removeV1(RENAMED);
+  const held = `${widgets('v2')}/held`;
+  await api.delete(`${owners}/owner`, { propagationPolicy: 'Orphan' });
+  await api.untilGone(`${owners}/owner`);
+  t.equal((await api.delete(held)).status, 200);
+  await api.delete(WIDGET, { propagationPolicy: 'Foreground' });
+  await api.untilGone(WIDGET);
+  await api.delete('/api/v1/namespaces/other');
+  await api.untilGone('/api/v1/namespaces/other');
+  await patch(CRD, { spec: { versions: versionsOf('v2', 'v1') } });
+  await untilStatus('v1', 200);
+  const { json } = await api.get(held);
+  t.hasStrict(json, { spec: 'x', metadata: { ownerReferences: undefined, managedFields } });
+  t.ok('deletionTimestamp' in json.metadata);
+});

@@ -1,8 +1,8 @@
 /**
  * Tracks the objects of one CRD that are stored in a version which it no longer has (K89). One of
  * them keeps Kubernetes' watch cache from starting, so it breaks informers in every namespace.
- * keelson serves them with a warning. No write adds one, so storage is searched once for each state
- * of the CRD.
+ * keelson serves those that lose nothing, with a warning. No write adds one, so storage is
+ * searched once for each state of the CRD.
  */
 import type { Flow } from '../../../base/async/scheduler';
 import type { Logger } from '../../../base/ports/logger';
@@ -39,8 +39,8 @@ export class UnmigratedObjects {
     context.record.annotations[STORED_IN_REMOVED] = `${apiVersion} ${found.path}`;
     // Only the log names it, since the client may have no right to know.
     context.warnings.add(
-      `a ${kind} is stored as ${apiVersion}, which its CRD no longer has. It is read without ` +
-        'conversion, where Kubernetes fails. Check the fields of each object, and write it again.',
+      `a ${kind} is stored as ${apiVersion}, which its CRD no longer has. Kubernetes cannot ` +
+        'read it: restore the version, and write every object before you remove it.',
     );
   }
 
