@@ -119,7 +119,9 @@ for (const object of INVALID_OBJECTS) {
     for (const [verb, write] of Object.entries(writes)) {
       // An earlier write could have repaired the object.
       const { status: code, json } = await write(await store(api, object));
-      t.strictSame([code, json.message], [200, undefined], verb);
+      const isManagedElsewhere = object.storedMetadata?.['managedFields'] !== undefined;
+      if (verb === 'apply' && isManagedElsewhere) t.equal(code, 500, 'as in Kubernetes');
+      else t.strictSame([code, json.message], [200, undefined], verb);
     }
   });
 
@@ -165,14 +167,12 @@ for (const object of INVALID_OBJECTS) {
 
 t.test(`${UNFIT_WIDGET.name} keeps its managers`, async (t) => {
   const api = await start(t);
-  const { manifest } = UNFIT_WIDGET;
-  const url = await store(api, UNFIT_WIDGET);
-  await api.apply(url, 'operator', { ...manifest, metadata: { ...manifest.metadata, ...HOLD } });
+  const url = await store(api, UNFIT_WIDGET, HOLD);
   const { json, headers } = await api.patch(url, 'merge', { metadata: { labels: { a: 'b' } } });
   t.ok(json.metadata.managedFields?.some(({ manager }) => manager === 'old'));
-  t.match(String(headers['warning']), /managedFields in example.com\/v2.* Kubernetes would fail/);
+  t.match(String(headers['warning']), /managedFields in example.com\/v2.* Kubernetes would drop/);
   await api.delete(url);
-  await api.apply(url, 'operator', manifest);
+  await api.patch(url, 'merge', RELEASE);
   t.equal((await api.get(url)).status, 404, 'the operator has removed its finalizer');
 });
 

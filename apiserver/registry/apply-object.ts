@@ -43,7 +43,7 @@ export async function applyObject(
   const isScale = context.subresource === 'scale';
   const { kind, form } = isScale
     ? plainKind(parts.types, SCALE_KIND)
-    : { kind: ownedKind(parts, context), form: versionForm(parts, context, definition) };
+    : { kind: ownedKind(parts, context, 'Apply'), form: versionForm(parts, context, definition) };
   const applied = isScale ? SCALE_KIND : definition;
   const owner = { ...ownerOf(parts, context, 'Apply'), apiVersion: apiVersionOf(applied) };
   checkObjectSize(configuration);

@@ -1,6 +1,7 @@
 /** Field ownership (K54): connects `apply/` to a resource's versions, schemas and strategy. */
 import { andThen, type Eventual } from '../../base/async/eventual';
 import {
+  configurationProblem,
   fitsType,
   MergeTypes,
   withOwners,
@@ -27,6 +28,7 @@ export function versionForm(
   { definition, versions, typeOf }: StoreParts,
   context: WriteContext,
   version: ResourceDefinition,
+  operation: Owner['operation'] = 'Update',
 ): VersionForm {
   const { conversion, builtin } = version;
   const type = typeOf(version);
@@ -42,8 +44,10 @@ export function versionForm(
   const convertTo = (to: ResourceDefinition) => (object: JsonObject) =>
     'kind' in object ? versions.convert(object as KubernetesObject, to, context.signal) : object;
   const checked = (object: JsonObject): JsonObject => {
-    if (!fitsType(type, object)) onUnfitVersion(context, version);
-    return object;
+    if (fitsType(type, object)) return object;
+    onUnfitVersion(context, version);
+    if (operation === 'Update') return object;
+    throw new ConversionError(configurationProblem(type, object) ?? '');
   };
   return {
     type,
@@ -54,7 +58,11 @@ export function versionForm(
 }
 
 /** The resource as a request to one of its subresources can write it (K46). */
-export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
+export function ownedKind(
+  parts: StoreParts,
+  context: WriteContext,
+  operation: Owner['operation'],
+): OwnedKind {
   const { definition, versions } = parts;
   const { subresource } = context;
   const { hasStatus, unownedFields, parts: objectParts } = definition.strategy;
@@ -64,8 +72,8 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
   return {
     version: (apiVersion) => {
       const version = findVersion(versions, apiVersion);
-      if (version === undefined) onRemovedVersion(parts, context, apiVersion);
-      return version && versionForm(parts, context, version);
+      if (version === undefined) onRemovedVersion(parts, context, apiVersion, operation);
+      return version && versionForm(parts, context, version, operation);
     },
     convertsForAllManagers: definition.custom !== undefined,
     keepsEmptied,
@@ -76,20 +84,23 @@ export function ownedKind(parts: StoreParts, context: WriteContext): OwnedKind {
 }
 
 /**
- * Reports that the entries of a CRD's removed version are dropped. Kubernetes rejects the apply
- * instead, or drops the entries of all versions.
+ * Rejects an apply that meets the entries of a CRD's removed version. Any other write drops them,
+ * where Kubernetes drops the entries of all versions.
  */
 function onRemovedVersion(
   { definition }: StoreParts,
   context: WriteContext,
   apiVersion: string,
+  operation: Owner['operation'],
 ): void {
   if (definition.custom === undefined) return;
   context.annotate(MANAGED_IN_REMOVED, apiVersion);
   context.warn(
-    `dropped the managedFields in ${apiVersion}, which the CRD no longer has. Kubernetes would ` +
-      'reject an apply: delete such entries before you remove a version.',
+    `the object has managedFields in ${apiVersion}, which the CRD no longer has. They fail an ` +
+      'apply, and any other write drops them: delete such entries before you remove a version.',
   );
+  if (operation === 'Update') return;
+  throw new ConversionError(`request to convert CR to an invalid group/version: ${apiVersion}`);
 }
 
 /** Reports that the schema of a manager's version does not allow one of the object's fields. */
@@ -98,7 +109,7 @@ function onUnfitVersion(context: WriteContext, version: ResourceDefinition): voi
   context.annotate(MANAGED_IN_UNFIT, apiVersion);
   context.warn(
     `the object has managedFields in ${apiVersion}, whose schema does not allow one of its ` +
-      'fields. Kubernetes would fail an apply with 500, and drop all managers at any other ' +
+      'fields. An apply fails, and Kubernetes would drop all managers at any other ' +
       'write: change the apiVersion of those entries.',
   );
 }
@@ -131,7 +142,7 @@ export function trackOwners(
   context: WriteContext,
   { old, object, document }: Change,
 ): Eventual<KubernetesObject> {
-  const kind = ownedKind(parts, context);
+  const kind = ownedKind(parts, context, 'Update');
   const isTyped = parts.definition.custom === undefined;
   const write = {
     kind,

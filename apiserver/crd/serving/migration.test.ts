@@ -81,11 +81,12 @@ t.test('a manager that was left behind is a finding', async (t) => {
   const { patch, apply, removeV1, findings } = await start(t);
   await patch(WIDGET, {});
   await removeV1();
-  t.equal((await apply('v2')).status, 200);
+  const message = 'request to convert CR to an invalid group/version: example.com/v1';
+  t.match(await apply('v2'), { status: 500, json: { message } });
   t.match(await findings(), [{ name: 'a', field: 'metadata.managedFields', remedy: /delete its/ }]);
 });
 
-t.test("a field that a manager's version lacks is a warning, and a finding", async (t) => {
+t.test("a field that a manager's version lacks fails an apply, and is a finding", async (t) => {
   const { api, patch, apply, findings } = await start(t);
   const [v2, v1] = versionsOf('v2', 'v1');
   const properties = { spec: { type: 'string' }, added: { type: 'string' } };
@@ -94,9 +95,13 @@ t.test("a field that a manager's version lacks is a warning, and a finding", asy
   const tried = () => patch(`${WIDGET}?dryRun=All`, { added: 'b' });
   await api.until(async () => 'added' in (await tried()).json);
   t.same(await findings(), [], 'an update succeeds');
-  const { status, headers } = await apply('v2', { added: 'b' });
-  t.equal(status, 200);
-  t.match(String(headers['warning']), /in example.com\/v1, .* Kubernetes would fail an apply/);
+  const { status, headers, json } = await apply('v2', { added: 'b' });
+  t.equal(status, 500);
+  t.match(
+    json.message,
+    /^failed to prune fields: .* version: \.added: field not declared in schema$/,
+  );
+  t.match(String(headers['warning']), /in example.com\/v1, .* An apply fails/);
   const expected = [/has managedFields in example.com\/v1, whose schema.* change apiVersion/];
   const found = (await findings()).map(({ message, remedy }) => `${message} ${remedy ?? ''}`);
   t.equal(found.length, 1);
@@ -105,15 +110,19 @@ t.test("a field that a manager's version lacks is a warning, and a finding", asy
 
 for (const withoutCache of [false, true]) {
   t.test(`it warns until the object is written (cache: ${!withoutCache})`, async (t) => {
-    const { api, apply, removeV1 } = await start(t, { withoutCache });
+    const { api, patch, apply, removeV1 } = await start(t, { withoutCache });
     await removeV1();
     t.match(await api.get(widgets('v2')), {
       json: { items: [{ apiVersion: 'example.com/v2', spec: 'x' }] },
       headers: { warning: [/a Widget is stored as example.com\/v1/] },
     });
-    const { status, headers } = await apply('v2');
+    const { status, headers } = await patch(WIDGET, {});
     t.equal(status, 200);
-    t.match(String(headers['warning']), /dropped the managedFields in example.com\/v1/);
+    t.match(
+      String(headers['warning']),
+      /managedFields in example.com\/v1, which the CRD no longer/,
+    );
+    t.equal((await apply('v2')).status, 200, 'the patch has dropped the entry');
     await t.resolves(api.until(async () => !('warning' in (await api.get(WIDGET)).headers)));
   });
 }

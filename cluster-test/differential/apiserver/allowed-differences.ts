@@ -14,11 +14,11 @@ const ALLOWED: readonly AllowedDifference[] = [
     reference: /^"https:\/\/kubernetes\.default\.svc"$/,
   },
   {
-    reason: "keelson serves what is stored or managed in a CRD's removed version, so none is lost",
-    caseName: /^migration: /,
+    reason: "keelson serves an object in a CRD's removed version, if it loses nothing",
+    caseName: /^migration: (an object in|the other objects)/,
     aspects: ['code'],
     at: /^200 for (500|429)/,
-    reference: /request to convert CR (from|to) an invalid group\/version/,
+    reference: /request to convert CR from an invalid group\/version/,
   },
   {
     reason: "keelson warns of what is stored or managed in a CRD's removed version",
@@ -40,13 +40,6 @@ const ALLOWED: readonly AllowedDifference[] = [
     aspects: ['body'],
     at: /^\.metadata\.managedFields/,
     reference: ABSENT,
-  },
-  {
-    reason: "keelson applies a field that a manager's version lacks, so the object stays writable",
-    caseName: /^new version: /,
-    aspects: ['code'],
-    at: /^200 for 500/,
-    reference: /: (field not declared in schema|expected numeric)/,
   },
   {
     reason: "keelson warns of a field that a manager's version lacks",

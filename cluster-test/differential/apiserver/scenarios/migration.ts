@@ -1,6 +1,7 @@
 /**
  * A CRD that loses v1 while objects are still stored in it, or have managers in it. Kubernetes
- * fails on both, and keelson warns. Those writes are dry runs, so both keep the same objects.
+ * fails on both, and keelson serves an object that loses nothing. Those writes are dry runs, so
+ * both keep the same objects.
  */
 import { objectsAt } from '../../../../apiserver/machinery/fields';
 import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
@@ -10,7 +11,8 @@ const CRD = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/things.$NS.
 const THINGS = things('v2');
 const MIGRATED = ['applied', 'cleared'];
 const UNCONVERTED = /^200 .*is stored as \S+\/v1, which its CRD no longer has/s;
-const DROPPED = /^200 .*dropped the managedFields in \S+\/v1/;
+const DROPPED = /^200 .*has managedFields in \S+\/v1, which the CRD no longer has/s;
+const REJECTED = /^500 .*request to convert CR to an invalid group\/version: \S+\/v1/;
 
 const get = (path: string, ...expect: RegExp[]): Step => ({ method: 'GET', path, expect });
 
@@ -49,8 +51,8 @@ export const MIGRATION_SUITE: Suite = {
   ],
   cases: casesOf('migration', {
     'a manager in a removed version': [
-      apply('v2', 'applied', 'new&dryRun=All', DROPPED),
-      apply('v2', 'applied', 'old&force=true&dryRun=All', DROPPED),
+      apply('v2', 'applied', 'new&dryRun=All', REJECTED),
+      apply('v2', 'applied', 'old&force=true&dryRun=All', REJECTED),
       patch(`${THINGS}/applied?dryRun=All`, { spec: { part: {} } }, DROPPED),
       patch(`${THINGS}/cleared`, { metadata: { managedFields: [{}] } }, /^200 (?!.*"manager")/),
       apply('v2', 'cleared', 'new', /^200/),
@@ -59,7 +61,7 @@ export const MIGRATION_SUITE: Suite = {
       get(`${THINGS}/stale`, UNCONVERTED),
       get(`${THINGS}?limit=500`, UNCONVERTED),
       patch(`${THINGS}/stale?dryRun=All`, {}, UNCONVERTED),
-      apply('v2', 'stale', 'new&dryRun=All', UNCONVERTED),
+      apply('v2', 'stale', 'new&dryRun=All', REJECTED),
       { method: 'DELETE', path: `${THINGS}/stale?dryRun=All`, expect: [UNCONVERTED] },
       { method: 'DELETE', path: `${THINGS}?dryRun=All`, expect: [UNCONVERTED] },
       post(THINGS, thing('v2', 'stale'), /^409/),

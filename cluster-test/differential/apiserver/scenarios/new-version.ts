@@ -1,7 +1,7 @@
 /**
- * A CRD that gains v2, with fields that v1 lacks, while objects have managers in v1. Kubernetes
- * fails or drops the managers, and keelson warns. Those writes are dry runs, so both keep the same
- * objects.
+ * A CRD that gains v2, with fields that v1 lacks, while objects have managers in v1. An apply
+ * fails. At another write Kubernetes drops the managers, and keelson warns. That write is a dry
+ * run, so both keep the same objects.
  */
 import type { JsonObject } from '../../../../apiserver/machinery/object';
 import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
@@ -9,7 +9,8 @@ import { casesOf, patch, post, thing, things } from './steps';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const OK = /^200/;
-const UNFIT = /^200 .*has managedFields in \S+\/v1, whose schema does not allow/s;
+const KEPT = /^200 .*has managedFields in \S+\/v1, whose schema does not allow/s;
+const UNFIT = /^500 .*has managedFields in \S+\/v1, whose schema does not allow/s;
 const TEXT = { type: 'string' };
 
 const objectOf = (properties: JsonObject): JsonObject => ({ type: 'object', properties });
@@ -98,12 +99,7 @@ export const NEW_VERSION_SUITE: Suite = {
     ],
     'an update adds a field': [
       apply('v1', 'update', 'old', { port: 'a' }),
-      patch(
-        `${things('v2')}/update?dryRun=All`,
-        { spec: { added: 'b' } },
-        UNFIT,
-        /"manager":"old"/,
-      ),
+      patch(`${things('v2')}/update?dryRun=All`, { spec: { added: 'b' } }, KEPT, /"manager":"old"/),
     ],
     'the old version applies to a new object': [
       apply('v2', 'back', 'new', { added: 'b' }),
