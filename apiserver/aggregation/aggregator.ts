@@ -7,9 +7,8 @@ import {
   type Registration,
 } from '../http';
 import { serviceUnavailable } from '../machinery/status';
-import { apiServiceName, type ResourceDefinition } from '../registry';
+import { apiServiceName, SIMULATED_REASON, type ResourceDefinition } from '../registry';
 import { availableCondition, registrationOf } from './api-service';
-import { SIMULATED_REASON } from './availability';
 import { BackendClient, type BackendClientOptions } from './backend-client';
 import { ApiServiceMonitor, type MonitoredService, type MonitorOptions } from './monitor';
 import { BackendProxy, type BackendProxyOptions } from './proxy';

@@ -26,9 +26,6 @@ export const LOCAL: Availability = {
   message: 'Local APIServices are always available',
 };
 
-/** The reason for a backend of simulated Pods. Discovery leaves its group version out. */
-export const SIMULATED_REASON = 'SimulatedEndpoints';
-
 /** Why a Service cannot lead to a backend, given its EndpointSlices; undefined if it may. */
 export function serviceProblem(
   { namespace, name, port }: ServiceReference,

@@ -13,9 +13,10 @@ import type { Loopback } from '../loopback';
 import { sameJson } from '../machinery/json';
 import type { GroupResource, KubernetesObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
+import { SIMULATED_REASON } from '../registry';
 import { followObjects, type ObjectSink } from '../storage';
 import { availableCondition, backendOf, type Backend } from './api-service';
-import { LOCAL, SIMULATED_REASON, withAvailability } from './availability';
+import { LOCAL, withAvailability } from './availability';
 import type { BackendClient } from './backend-client';
 import {
   ENDPOINT_SLICES,

@@ -52,26 +52,32 @@ t.before(async () => {
   });
 });
 
-t.test('an APIService without an address in front of a CRD blocks no controller', async (t) => {
-  const widgets = (namespace: string) => `/apis/example.com/v1/namespaces/${namespace}/widgets`;
-  const widget = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w' } };
-  await api.post(CRDS, widgetDefinition([{}]));
-  await api.post(NAMESPACES, { metadata: { name: 'shadowed' } });
-  for (const namespace of ['default', 'shadowed']) {
-    await api.until(async () => (await api.post(widgets(namespace), widget)).status === 201);
-  }
-  await eventWith(API_SERVICES, 'v1.example.com', 'Local');
-  await api.patch(`${API_SERVICES}/v1.example.com`, 'merge', {
-    metadata: { labels: null },
-    spec: { service: { namespace: 'default', name: 'absent' } },
-  });
-  await eventWith(API_SERVICES, 'v1.example.com', 'ServiceNotFound');
-  t.equal((await api.get(widgets('default'))).status, 503);
-  for (const url of [`${NAMESPACES}/shadowed`, `${CRDS}/widgets.example.com`]) {
-    await api.delete(url);
-    await t.resolves(api.untilGone(url), url);
-  }
-});
+t.test(
+  'an APIService without an address holds namespaces, but not the CRD behind it',
+  async (t) => {
+    const widgets = (namespace: string) => `/apis/example.com/v1/namespaces/${namespace}/widgets`;
+    const widget = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w' } };
+    await api.post(CRDS, widgetDefinition([{}]));
+    await api.post(NAMESPACES, { metadata: { name: 'shadowed' } });
+    for (const namespace of ['default', 'shadowed']) {
+      await api.until(async () => (await api.post(widgets(namespace), widget)).status === 201);
+    }
+    await eventWith(API_SERVICES, 'v1.example.com', 'Local');
+    await api.patch(`${API_SERVICES}/v1.example.com`, 'merge', {
+      metadata: { labels: null },
+      spec: { service: { namespace: 'default', name: 'absent' } },
+    });
+    await eventWith(API_SERVICES, 'v1.example.com', 'ServiceNotFound');
+    t.equal((await api.get(widgets('default'))).status, 503);
+    await api.delete(`${NAMESPACES}/shadowed`);
+    t.match(await eventWith(NAMESPACES, 'shadowed', 'DiscoveryFailed'), /1 failing: .*example.com/);
+    await api.delete(`${CRDS}/widgets.example.com`);
+    await api.untilGone(`${CRDS}/widgets.example.com`);
+    await api.delete(`${API_SERVICES}/v1.example.com`);
+    api.clock.advance(2_000);
+    await t.resolves(api.untilGone(`${NAMESPACES}/shadowed`));
+  },
+);
 
 t.test('a namespace waits until its aggregated objects are deleted', async (t) => {
   await api.post(API_SERVICES, {

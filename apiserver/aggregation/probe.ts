@@ -4,16 +4,11 @@ import { aggregatedContentType } from '../http';
 import { textAt, valueAt } from '../machinery/fields';
 import type { GroupResource, Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
+import { SIMULATED_REASON } from '../registry';
 import { wholeList, type Storage } from '../storage';
 import { NoProcessError, type ServiceReference, type ServiceResolver } from '../webhook';
 import type { Backend } from './api-service';
-import {
-  PASSED,
-  serviceProblem,
-  SIMULATED_REASON,
-  unavailable,
-  type Availability,
-} from './availability';
+import { PASSED, serviceProblem, unavailable, type Availability } from './availability';
 import { authorityOf, type BackendClient, type Target } from './backend-client';
 import { fromAggregated, fromLegacy } from './remote-discovery';
 

@@ -5,6 +5,7 @@ export type { UpdateTarget } from './before-update';
 export {
   apiServiceName,
   AUTOMANAGED_LABEL,
+  SIMULATED_REASON,
   builtinApiServices,
   customApiService,
 } from './bootstrap/api-services';

@@ -7,7 +7,7 @@ import {
   type JsonObject,
 } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
-import { AUTOMANAGED_LABEL } from '../../registry';
+import { AUTOMANAGED_LABEL, SIMULATED_REASON } from '../../registry';
 import type { Client } from '../framework';
 import { collectionPath, objectPath } from '../resource-table';
 import type { RemainingContent } from './remaining-content';
@@ -24,12 +24,6 @@ interface Deletion {
   readonly namespace: string;
 }
 
-/**
- * The reasons of the `Available` condition for which a backend has an address, or is not checked
- * yet. Kubernetes waits for the others too. Here no Deployment starts one, so applying the
- * manifests of metrics-server would block the deletion of every namespace.
- */
-const AWAITED_REASONS = ['Passed', 'FailedDiscoveryCheck', ''];
 const DELETE_OPTIONS = { kind: 'DeleteOptions', apiVersion: 'v1', propagationPolicy: 'Background' };
 
 /** The group versions that namespace deletion waits for. */
@@ -41,10 +35,11 @@ export async function aggregatedVersions(client: Client): Promise<readonly Aggre
     .map(({ spec }) => ({ group: textAt(spec, 'group'), version: textAt(spec, 'version') }));
 }
 
+/** A backend that is down may have objects. Only one of simulated Pods is known to have none. */
 function isAwaited({ spec, status }: JsonObject): boolean {
   if (valueAt(spec, 'service') === undefined) return false;
   const available = objectsAt(status, 'conditions').find(({ type }) => type === 'Available');
-  return AWAITED_REASONS.includes(textAt(available, 'reason'));
+  return textAt(available, 'reason') !== SIMULATED_REASON;
 }
 
 /** Deletes the objects of one group version, and records what is left or failed. */

@@ -7,6 +7,9 @@ import type { GroupVersionResource, KubernetesObject } from '../../machinery/obj
 /** Marks an APIService that the server created and may therefore delete. */
 export const AUTOMANAGED_LABEL = 'kube-aggregator.kubernetes.io/automanaged';
 
+/** The reason for a backend of simulated Pods. Discovery leaves its group version out. */
+export const SIMULATED_REASON = 'SimulatedEndpoints';
+
 /** The priority of a group, and of a version within its group. Higher comes first. */
 interface Rank {
   readonly groupPriorityMinimum: number;
