@@ -210,6 +210,19 @@ t.test('a list converts each revision once, in batches, and selects afterwards',
   await t.resolves(api.until(isReconverted), 'a change of the CRD empties the cache');
 });
 
+t.test('a get and an update see what a corrected webhook returns', async (t) => {
+  const { v1, v2, widget, store, respond } = await install();
+  await store(['a', 'b'].map((name) => widget('v1', name, { color: 'red' })));
+  respond(withObjects((each) => ({ ...each, spec: {} })));
+  const paints = async () => (await api.get(v2)).json.items.map(({ spec }) => spec['paint']);
+  t.strictSame(await paints(), [undefined, undefined]);
+  respond(working);
+  t.equal((await api.get(`${v2}/a`)).json.spec['paint'], 'red');
+  t.strictSame(await paints(), ['red', undefined], 'a list is cached, as in Kubernetes');
+  await api.patch(`${v2}/b`, 'merge', { spec: { replicas: 1 } });
+  t.has((await api.get(`${v1}/b`)).json.spec, { color: 'red', size: 1 });
+});
+
 t.test('a webhook that cannot handle batches gets one object at a time', async (t) => {
   const { v2, widget, store, respond } = await install();
   await store([widget('v1', 'a'), widget('v2', 'b'), widget('v1', 'c', { size: 3 })]);

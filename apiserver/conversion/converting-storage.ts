@@ -90,9 +90,11 @@ export class ConvertingStorage implements Storage {
     signal?: AbortSignal,
     trace?: ReadTrace,
   ): Promise<StoredObject | undefined> {
+    // A webhook may have been corrected since it converted this revision.
+    const state = freshness.kind === 'consistent' ? 'fresh' : 'current';
     return this.#storage
       .get(path, freshness, signal, trace)
-      .then((stored) => stored && this.#reader.read(stored, 'current', signal));
+      .then((stored) => stored && this.#reader.read(stored, state, signal));
   }
 
   list(request: ListRequest): Promise<StoredList> {
@@ -106,7 +108,7 @@ export class ConvertingStorage implements Storage {
     options: WriteOptions = {},
   ): Promise<StoredObject> {
     const updateStored: UpdateFunction = async (stored) => {
-      const current = stored && (await this.#reader.read(stored, 'current', options.signal));
+      const current = stored && (await this.#reader.read(stored, 'fresh', options.signal));
       const result = await update(current);
       const object = await this.#toStorage(result.object, options);
       const restored = stored && this.#reader.conversion.restore?.(object, stored.object);

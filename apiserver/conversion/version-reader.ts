@@ -33,16 +33,19 @@ export interface Source {
   readonly stored: StoredObject;
   /** Identifies its content. Undefined for the result of a dry run, which is not cached. */
   readonly key: string | undefined;
+  /** The webhook is asked even if the cache has a result, which it then replaces. */
+  readonly isFresh?: boolean;
 }
 
 /**
  * A DELETED event carries the previous content under the new revision, which is the revision of
- * other content if the object only left a selection.
+ * other content if the object only left a selection. `fresh` is current, and converted again.
  */
-export type SourceState = 'current' | 'deleted' | 'dryRun';
+export type SourceState = 'current' | 'fresh' | 'deleted' | 'dryRun';
 
 /** Pairs a stored object with the key under which its conversion is cached. */
 export function sourceOf(stored: StoredObject, state: SourceState = 'current'): Source {
+  if (state === 'fresh') return { ...sourceOf(stored), isFresh: true };
   const key = state === 'dryRun' ? undefined : `${state}/${stored.resourceVersion}/${stored.path}`;
   return { stored, key };
 }
@@ -187,8 +190,9 @@ export class VersionReader {
     });
   }
 
-  #cached({ stored, key }: Source): StoredObject | undefined {
+  #cached({ stored, key, isFresh }: Source): StoredObject | undefined {
     if (this.#unchanged.has(stored)) return stored;
+    if (isFresh === true && this.conversion.webhook !== undefined) return undefined;
     return key === undefined ? undefined : this.#cache.get(key);
   }
 
