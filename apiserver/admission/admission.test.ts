@@ -119,6 +119,16 @@ t.test('K42: nothing is created in an absent or terminating namespace', async (t
   if (isApiError(going)) t.equal(going.status.details?.causes?.[0]?.reason, 'NamespaceTerminating');
 });
 
+t.test('K42: before 1.37, nothing is updated in an absent namespace', async (t) => {
+  const reader = namespaces({ fresh: {} }, []);
+  const update = attributes({ operation: 'update', namespace: 'gone' });
+  const plugin = new NamespaceLifecycle(reader);
+  await t.rejects(plugin.mutate(update), { message: 'namespaces "gone" not found' });
+  await t.resolves(plugin.mutate({ ...update, namespace: 'fresh' }), 'not in the cache yet');
+  await t.resolves(plugin.mutate({ ...update, operation: 'delete' }));
+  await t.resolves(new NamespaceLifecycle(reader, { allowsUpdates: true }).mutate(update));
+});
+
 t.test('K74: default, kube-system and kube-public cannot be deleted', async (t) => {
   const plugin = new NamespaceLifecycle(namespaces({}));
   const remove = (name: string) =>

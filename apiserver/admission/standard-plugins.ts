@@ -79,7 +79,9 @@ function pluginsByName(
   const ingressClasses = storage('ingressclasses', 'networking.k8s.io');
   const signers = certificateSigners(parts.authorizer);
   return {
-    NamespaceLifecycle: new NamespaceLifecycle(namespaces),
+    NamespaceLifecycle: new NamespaceLifecycle(namespaces, {
+      allowsUpdates: parts.gates.isEnabled('UpdatesWithoutNamespace'),
+    }),
     LimitRanger: new LimitRanger(storage('limitranges')),
     ServiceAccount: new ServiceAccount({ accounts: storage('serviceaccounts'), clock, random }),
     TaintNodesByCondition: taintNodesByCondition,

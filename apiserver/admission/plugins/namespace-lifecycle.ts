@@ -1,6 +1,6 @@
 /**
- * Guards namespaces (K42, K74): rejects creates in one that is absent or being deleted, and the
- * deletion of the three system namespaces that clients rely on.
+ * Guards namespaces (K42, K74): rejects creates in one that is absent or being deleted, updates in
+ * one that is absent, and the deletion of the three system namespaces that clients rely on.
  */
 import type { KubernetesObject } from '../../machinery/object';
 import { forbidden, forbiddenWithCauses, notFound } from '../../machinery/status';
@@ -20,8 +20,11 @@ export type NamespaceReader = Pick<Storage, 'get'>;
 export class NamespaceLifecycle implements AdmissionPlugin {
   readonly name = 'NamespaceLifecycle';
   readonly #namespaces: NamespaceReader;
+  readonly #allowsUpdates: boolean;
 
-  constructor(namespaces: NamespaceReader) {
+  /** With `allowsUpdates`, what a force-finalized namespace left behind can be updated. */
+  constructor(namespaces: NamespaceReader, { allowsUpdates = false } = {}) {
+    this.#allowsUpdates = allowsUpdates;
     this.#namespaces = namespaces;
   }
 
@@ -35,7 +38,14 @@ export class NamespaceLifecycle implements AdmissionPlugin {
       }
       return object;
     }
-    if (operation !== 'create' || namespace === '') return object;
+    if (namespace === '') return object;
+    if (operation === 'update' && !this.#allowsUpdates) {
+      // Most updates end here, without parsing the namespace.
+      const cached = await this.#namespaces.get(namespace, { kind: 'any' });
+      if (cached ?? (await find(this.#namespaces, namespace))) return object;
+      throw notFound(NAMESPACES, namespace);
+    }
+    if (operation !== 'create') return object;
     if (ACCESS_REVIEWS.has(resource.resource)) return object;
     const found = await find(this.#namespaces, namespace);
     if (found === undefined) throw notFound(NAMESPACES, namespace);

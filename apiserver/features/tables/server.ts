@@ -14,6 +14,8 @@ export const SERVER_GATES = {
 
 /** Changes without a gate in Kubernetes. */
 export const SERVER_CHANGES = {
+  /** An object whose namespace is gone can be updated. */
+  UpdatesWithoutNamespace: '1.37',
   /** `view`, `edit` and `system:node` cover the Events of `events.k8s.io`. */
   EventsGroupInRoles: '1.35',
   /** The flow schemas for leader election by Endpoints and ConfigMaps are gone. */
