@@ -75,6 +75,12 @@ export function addFault(findings: Findings, place: Place, value: Json, sentence
   add(findings, () => invalidField(fieldOf(place), value, text));
 }
 
+/** Adds an error for a `multipleOf` that no value can satisfy. */
+export function addFactorFault(findings: Findings, place: Place, factor: number): void {
+  const text = `factor MultipleOf declared for ${place.name} must be positive: ${factor}`;
+  add(findings, () => invalidField(fieldOf(place), factor, text));
+}
+
 /** Adds a type mismatch; `found` is what the value is instead. */
 export function addTypeFault(
   findings: Findings,

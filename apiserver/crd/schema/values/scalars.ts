@@ -6,6 +6,7 @@ import { JsonNumber, type Json } from '../../../machinery/object';
 import { compilePattern, StepsExceeded, type CompiledPattern } from '../../../machinery/re2';
 import type { StructuralSchema } from '../../../schema';
 import {
+  addFactorFault,
   addFault,
   addTooLong,
   addTypeFault,
@@ -111,14 +112,13 @@ export function checkNumber(
     const text = `Checked value must be of type integer with format int32 in ${place.name}`;
     addWithoutField(findings, place.prefix, () => text);
   }
-  const {
-    multipleOf,
-    maximum,
-    minimum,
-    exclusiveMaximum = false,
-    exclusiveMinimum = false,
-  } = schema;
-  if (multipleOf !== undefined && !isMultiple(number, multipleOf)) {
+  const { exclusiveMaximum = false, exclusiveMinimum = false } = schema;
+  const multipleOf = limitFor(value, schema.multipleOf);
+  const minimum = limitFor(value, schema.minimum);
+  const maximum = limitFor(value, schema.maximum);
+  if (multipleOf !== undefined && multipleOf <= 0) {
+    addFactorFault(findings, place, multipleOf);
+  } else if (multipleOf !== undefined && !isMultiple(number, multipleOf)) {
     addFault(findings, place, value, `should be a multiple of ${String(multipleOf)}`);
   }
   if (minimum !== undefined && (exclusiveMinimum ? number <= minimum : number < minimum)) {
@@ -157,6 +157,12 @@ function hasNumbers(types: readonly string[]): boolean {
 
 function isWhole(value: Json): boolean {
   return value instanceof JsonNumber || Number.isSafeInteger(value);
+}
+
+/** Kubernetes compares an integer with the integer part of a bound or a factor. */
+function limitFor(value: Json, limit: number | undefined): number | undefined {
+  // Adding zero turns -0 into 0.
+  return limit !== undefined && isWhole(value) ? Math.trunc(limit) + 0 : limit;
 }
 
 function isInt32(value: number): boolean {

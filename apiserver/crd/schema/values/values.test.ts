@@ -216,6 +216,12 @@ const validations: readonly (readonly [StructuralSchema, Json, ...string[]])[] =
     'spec: Invalid value: 0.3: spec in body should be less than 0.3',
   ],
   [
+    { type: 'number', multipleOf: 2.5, minimum: 5.5, exclusiveMaximum: true, maximum: 5.5 },
+    5,
+    'spec: Invalid value: 5: spec in body should be a multiple of 2',
+    'spec: Invalid value: 5: spec in body should be less than 5',
+  ],
+  [
     { type: 'integer', multipleOf: 3 },
     4,
     'spec: Invalid value: 4: spec in body should be a multiple of 3',

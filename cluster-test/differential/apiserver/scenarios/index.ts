@@ -5,6 +5,7 @@ import { CONVERSION_SUITES } from './conversion';
 import { MATCHED_TEXT_SUITE } from './matched-texts';
 import { MIGRATION_SUITE } from './migration';
 import { NEW_VERSION_SUITE } from './new-version';
+import { NUMBER_SUITE } from './numbers';
 import { POLICY_SUITES } from './policies';
 import { REQUEST_FORM_SUITE } from './request-forms';
 import { SERVICE_SUITE } from './services';
@@ -22,6 +23,7 @@ export const SCENARIOS: readonly Suite[] = [
   ...CONVERSION_SUITES,
   MIGRATION_SUITE,
   NEW_VERSION_SUITE,
+  NUMBER_SUITE,
   REQUEST_FORM_SUITE,
   AGGREGATION_SUITE,
   VERSION_SUITE,
