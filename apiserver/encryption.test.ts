@@ -4,7 +4,8 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../base/encoding/bytes';
 import { ciphers } from '../base/node';
 import { nullLogger } from '../base/ports/logger';
-import { Encryption, parseEncryptionConfig } from './storage';
+import { ManualClock } from '../base/test-support/manual-clock';
+import { Encryption, KeyRetirement, parseEncryptionConfig } from './storage';
 import { startTestApi, TestApi } from './test-support/test-api';
 
 const SECRETS = '/api/v1/namespaces/default/secrets';
@@ -329,3 +330,50 @@ t.test('a stored field that is dropped on read is logged once', async (t) => {
   const fields = 'spec.containers[0].tty, spec.containers[0].resources.limits.memory';
   t.same(warnings, [{ key: '/registry/pods/default/invalid', fields }]);
 });
+
+for (const [first, then] of [
+  ['old', 'new'],
+  ['identity', 'new'],
+  ['old', 'identity'],
+] as const) {
+  t.test(
+    `"${first}" still reads after "${then}" replaced it, until nothing needs it`,
+    async (t) => {
+      const rules = parseEncryptionConfig(config(first));
+      const encryption = new Encryption(ciphers, rules);
+      const api = await startTestApi(t, { encryption });
+      const errors: string[] = [];
+      const logger = { ...nullLogger, error: (message: string) => errors.push(message) };
+      const clock = new ManualClock();
+      const { signal } = new AbortController();
+      const retirement = new KeyRetirement(encryption, rules, {
+        kv: api.kv,
+        clock,
+        logger,
+        signal,
+      });
+      const search = () => {
+        clock.advance(5_000);
+        return api.until(() => Promise.resolve(clock.pending > 0));
+      };
+      await api.post(SECRETS, { metadata: { name: 'missed' } });
+      const key = '/registry/secrets/default/missed';
+      const before = await storedValue(api, key);
+      const replaced = retirement.replace(parseEncryptionConfig(config(then)));
+      // These fill the first page of the search.
+      for (let i = 0; i < 100; i++) await api.post(SECRETS, { metadata: { name: `a${i}` } });
+      await search();
+      await search();
+      t.match(errors, [`${key} needs an encryption key or provider that was removed`]);
+      t.equal(errors.length, 1);
+      t.equal((await api.get('/readyz/stored-objects')).status, 500);
+      t.equal((await api.get('/readyz')).status, 200);
+      t.equal((await api.patch(`${SECRETS}/missed`, 'merge', {})).status, 200);
+      clock.advance(5_000);
+      await replaced;
+      t.equal((await api.get('/readyz/stored-objects')).status, 200);
+      const transformer = encryption.transformerOf({ group: '', resource: 'secrets' });
+      t.throws(() => transformer.fromStore(utf8(key), before), 'the key is forgotten');
+    },
+  );
+}

@@ -10,6 +10,7 @@ import { isTolerated, undecodableWarning } from './undecodable';
 
 /** The components that the checks inspect. */
 export interface HealthParts extends Pick<ApiServerOptions, 'undecodable'> {
+  readonly encryption: ApiServerOptions['encryption'];
   readonly kv: Kv;
   readonly clock: Clock;
   readonly storages: Storages;
@@ -41,7 +42,7 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
       name: 'stored-objects',
       paths: ['healthz', 'readyz'],
       isWarning: true,
-      check: () => Promise.resolve(undecodableWarning(parts.storages)),
+      check: () => Promise.resolve(undecodableWarning(parts.storages) ?? parts.encryption?.warning),
     },
     // Failing would take every older server out of service when a move begins.
     {

@@ -173,7 +173,10 @@ export class Storages {
     const { resource, kind, isNamespaced, keySegment } = definition;
     const group = definition.storageGroup ?? definition.group;
     const { kv, clock, keyPrefix, metrics, leases, warnings, encryption } = this.#options;
-    const transformer = encryption?.transformerOf({ group, resource });
+    const transformer = encryption?.transformerOf(
+      { group, resource },
+      `${keyPrefix}/${keySegment}/`,
+    );
     return new KvStorage({
       kv,
       clock,

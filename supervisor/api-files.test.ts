@@ -48,6 +48,9 @@ function reread(clock: ManualClock): Promise<void> {
   return pollUntil(() => clock.pending > 0);
 }
 
+/** For an encryption that has no storage, and so nothing to search. */
+const NO_STORE = { kv: undefined as never, signal: new AbortController().signal };
+
 const POLICY = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]';
 
 t.test('a full audit log gets the time into its name; the oldest go', async (t) => {
@@ -188,9 +191,12 @@ t.test('keys are read again when their file changes; a wrong file changes nothin
   const clock = new ManualClock();
   const errors: string[] = [];
   const logger: Logger = { ...nullLogger, error: (message) => errors.push(message) };
-  t.throws(() => openEncryption(file, { clock, logger }), /Cannot load the encryption.*ENOENT/);
+  t.throws(
+    () => openEncryption(file, { ...NO_STORE, clock, logger }),
+    /Cannot load the encryption.*ENOENT/,
+  );
   write('one');
-  const transformer = openEncryption(file, { clock, logger })?.transformerOf({
+  const transformer = openEncryption(file, { ...NO_STORE, clock, logger })?.transformerOf({
     group: '',
     resource: 'secrets',
   });
@@ -235,7 +241,7 @@ t.test('a misspelled resource to encrypt stops the start, and a reload', async (
     write('pods', name);
     const remedy = meant === undefined ? 'Correct or remove it' : `Did you mean "${meant}"?`;
     const message = `"${name}" matches no resource, so it would encrypt nothing. ${remedy}`;
-    t.throws(() => openEncryption(file, { clock, logger }), { message });
+    t.throws(() => openEncryption(file, { ...NO_STORE, clock, logger }), { message });
   }
   write(
     'secrets.',
@@ -253,7 +259,7 @@ t.test('a misspelled resource to encrypt stops the start, and a reload', async (
     '*.storage.k8s.io',
     'clustertrustbundles.certificates.k8s.io',
   );
-  openEncryption(file, { clock, logger });
+  openEncryption(file, { ...NO_STORE, clock, logger });
   write('secret');
   await reread(clock);
   t.match(causes, [/"secret" matches no resource/]);

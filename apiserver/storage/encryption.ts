@@ -9,7 +9,7 @@
  * Keys change while the server runs: a value under an old one is read as before, and the next
  * update of its object stores it under the new one.
  */
-import { concatBytes, utf8 } from '../../base/encoding/bytes';
+import { concatBytes, equalBytes, utf8 } from '../../base/encoding/bytes';
 import { groupResourceName, type GroupResource } from '../machinery/object';
 import type { CipherName, EncryptedForm, EncryptionRule, StoredForm } from './encryption-config';
 import { UndecodableValue, UndecryptableValue } from './value-format';
@@ -38,46 +38,72 @@ export interface Sealer {
   open(sealed: Uint8Array, key: SealKey): Uint8Array | undefined;
 }
 
+type Rules = readonly EncryptionRule[];
+
+const PLAIN: readonly StoredForm[] = [{ kind: 'identity' }];
+
 /** Encrypts and decrypts an API server's values according to its current rules. */
 export class Encryption {
   readonly #ciphers: Readonly<Record<CipherName, Sealer>>;
-  #rules: readonly EncryptionRule[];
+  #rules: Rules;
+  #retired: readonly Rules[] = [];
+  /** The resources that have a transformer, by the prefix of their keys. */
+  readonly #resources = new Map<string, GroupResource>();
+  /** @internal Why the keys that were removed from the rules may not be destroyed yet. */
+  warning: string | undefined;
 
   constructor(ciphers: Readonly<Record<CipherName, Sealer>>, rules: readonly EncryptionRule[]) {
     this.#ciphers = ciphers;
     this.#rules = rules;
   }
 
-  /** Replaces the rules. */
-  use(rules: readonly EncryptionRule[]): void {
+  /** Replaces the rules. The `retired` ones only read what these cannot. */
+  use(
+    rules: readonly EncryptionRule[],
+    retired: readonly (readonly EncryptionRule[])[] = [],
+  ): void {
     this.#rules = rules;
+    this.#retired = retired;
+  }
+
+  /** @internal The resources, by key prefix, whose values may need the retired rules. */
+  endangered(): readonly (readonly [prefix: string, resource: GroupResource])[] {
+    return [...this.#resources].filter(([, resource]) => this.#removedForms(resource).length > 0);
+  }
+
+  /** @internal Whether only the retired rules can read a value. */
+  needsRetired(resource: GroupResource, key: Uint8Array, stored: Uint8Array): boolean {
+    const opens = (form: StoredForm): boolean => this.#openAs(form, key, stored) !== undefined;
+    const current = formsOf(this.#rules, resource) ?? PLAIN;
+    return this.#removedForms(resource).some(opens) && !current.some(opens);
   }
 
   /** The transformer of a resource's values. It always uses the current rules. */
-  transformerOf(resource: GroupResource): ValueTransformer {
+  transformerOf(resource: GroupResource, prefix?: string): ValueTransformer {
+    if (prefix !== undefined) this.#resources.set(prefix, resource);
     return {
       toStore: (key, value) => {
-        const [form] = this.#formsOf(resource);
+        const [form] = formsOf(this.#rules, resource) ?? PLAIN;
         return form === undefined || form.kind === 'identity'
           ? plainValues.toStore(key, value)
           : concatBytes(form.prefix, this.#ciphers[form.kind].seal(value, keyOf(form, key)));
       },
       fromStore: (key, stored) => {
-        const forms = this.#formsOf(resource);
-        return forms.length === 0
+        const forms = formsOf(this.#rules, resource);
+        const removed = this.#removedForms(resource);
+        return forms === undefined && removed.length === 0
           ? plainValues.fromStore(key, stored)
-          : this.#open(forms, key, stored);
+          : this.#open([...(forms ?? PLAIN), ...removed], key, stored);
       },
     };
   }
 
-  /** The most specific name counts. If several rules list it, the providers of all can read. */
-  #formsOf(resource: GroupResource): readonly StoredForm[] {
-    for (const name of [groupResourceName(resource), `*.${resource.group}`, '*.*']) {
-      const rules = this.#rules.filter(({ resources }) => resources.includes(name));
-      if (rules.length > 0) return rules.flatMap(({ forms }) => forms);
-    }
-    return [];
+  #removedForms(resource: GroupResource): readonly StoredForm[] {
+    if (this.#retired.length === 0) return [];
+    const current = formsOf(this.#rules, resource) ?? PLAIN;
+    return this.#retired
+      .flatMap((rules) => formsOf(rules, resource) ?? PLAIN)
+      .filter((form) => !current.some((each) => isSameForm(each, form)));
   }
 
   #open(forms: readonly StoredForm[], key: Uint8Array, stored: Uint8Array): ReadValue {
@@ -96,6 +122,20 @@ export class Encryption {
     if (!startsWith(stored, form.prefix)) return undefined;
     return this.#ciphers[form.kind].open(stored.subarray(form.prefix.length), keyOf(form, key));
   }
+}
+
+/** The most specific name counts. If several rules list it, the providers of all can read. */
+function formsOf(all: Rules, resource: GroupResource): readonly StoredForm[] | undefined {
+  for (const name of [groupResourceName(resource), `*.${resource.group}`, '*.*']) {
+    const rules = all.filter(({ resources }) => resources.includes(name));
+    if (rules.length > 0) return rules.flatMap(({ forms }) => forms);
+  }
+  return undefined;
+}
+
+function isSameForm(a: StoredForm, b: StoredForm): boolean {
+  if (a.kind === 'identity' || b.kind === 'identity') return a.kind === b.kind;
+  return equalBytes(a.prefix, b.prefix) && equalBytes(a.secret, b.secret);
 }
 
 function keyOf(form: EncryptedForm, key: Uint8Array): SealKey {

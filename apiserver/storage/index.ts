@@ -13,7 +13,8 @@ export { continueExpired, TooLargeToStore, translated } from './errors';
 export { KvStorage } from './kv-storage';
 export { checkSpelling, isNearMiss, type Builtin } from './encrypted-resources';
 export { Encryption } from './encryption';
-export { parseEncryptionConfig } from './encryption-config';
+export { KeyRetirement, type RetirementContext } from './key-retirement';
+export { parseEncryptionConfig, type EncryptionRule } from './encryption-config';
 export {
   decodePair,
   flowOf,

@@ -3,9 +3,13 @@
  * every few seconds, so that keys are rotated while the server runs; a file that is wrong by then
  * is reported and changes nothing.
  */
-import { checkSpelling, Encryption, parseEncryptionConfig } from '../../apiserver/storage';
-import type { Clock } from '../../base/ports/clock';
-import type { Logger } from '../../base/ports/logger';
+import {
+  checkSpelling,
+  Encryption,
+  KeyRetirement,
+  parseEncryptionConfig,
+  type RetirementContext,
+} from '../../apiserver/storage';
 import { ciphers } from '../../base/node';
 import { readBuiltinResources } from './builtin-resources';
 import { followConfigFile } from '../../setup/settings/config-file';
@@ -18,19 +22,20 @@ export function parseEncryptionFile(text: string): ReturnType<typeof parseEncryp
   return config;
 }
 
-/** Reads the file, if there is to be one, and follows it until `signal` aborts. */
+/** Reads the file, if there is to be one, and follows it until the context's signal aborts. */
 export function openEncryption(
   file: string | undefined,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
-  signal?: AbortSignal,
+  context: RetirementContext,
 ): Encryption | undefined {
   if (file === undefined) return undefined;
   let encryption: Encryption | undefined;
+  let retirement: KeyRetirement | undefined;
   const use = (text: string): void => {
-    const config = parseEncryptionFile(text);
-    if (encryption === undefined) encryption = new Encryption(ciphers, config);
-    else encryption.use(config);
+    const rules = parseEncryptionFile(text);
+    encryption ??= new Encryption(ciphers, rules);
+    if (retirement === undefined) retirement = new KeyRetirement(encryption, rules, context);
+    else void retirement.replace(rules);
   };
-  followConfigFile('encryption configuration', file, use, { clock, logger, signal });
+  followConfigFile('encryption configuration', file, use, context);
   return encryption;
 }

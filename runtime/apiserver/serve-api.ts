@@ -195,7 +195,12 @@ function apiServerOptions(
   const admission = loadAdmissionConfig(options, (message) => logger.warn(message));
   const closed = new AbortController();
   defer(() => closed.abort());
-  const encryption = openEncryption(options.encryptionProviderConfig, context, closed.signal);
+  const encryption = openEncryption(options.encryptionProviderConfig, {
+    kv,
+    clock,
+    logger,
+    signal: closed.signal,
+  });
   const auditLog = openAuditLog(options, context);
   defer(() => auditLog?.close());
   const https = new NodeHttpsClient();
