@@ -110,11 +110,13 @@ async function hasOwnObjects(store: VersionedStore): Promise<boolean> {
   return hasLease || (hasObjects && !hasBitmap);
 }
 
-function keyOf({ keyPrefix = '/registry' }: VersionedStore, name: string): Uint8Array {
+/** A key below the objects' prefix. */
+export function keyOf({ keyPrefix = '/registry' }: VersionedStore, name: string): Uint8Array {
   return utf8(`${keyPrefix}/${name}`);
 }
 
-async function whenReachable<T>(store: VersionedStore, call: () => Promise<T>): Promise<T> {
+/** Repeats a call while the store is down. */
+export async function whenReachable<T>(store: VersionedStore, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await call();

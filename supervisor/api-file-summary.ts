@@ -16,7 +16,7 @@ export function apiFileSummary(
   return [
     keys === undefined
       ? 'Encryption at rest is off.'
-      : `Encryption at rest: configured by ${resolve(keys)}. --no-encryption turns it off.`,
+      : `Encryption at rest: configured by ${resolve(keys)}. --no-encryption forgets it.`,
     log === undefined || policy === undefined
       ? 'The audit log is off.'
       : `Audit log: to ${log === AUDIT_TO_STDOUT ? 'stdout' : resolve(log)}${rotation}, with the ` +

@@ -12,6 +12,7 @@ import {
 } from '../../apiserver/storage';
 import { ciphers } from '../../base/node';
 import { readBuiltinResources } from './builtin-resources';
+import type { EncryptionRecord } from './encryption-record';
 import { followConfigFile } from '../../setup/settings/config-file';
 
 /** Throws a `ConfigError`, also for a misspelled resource. */
@@ -26,6 +27,7 @@ export function parseEncryptionFile(text: string): ReturnType<typeof parseEncryp
 export function openEncryption(
   file: string | undefined,
   context: RetirementContext,
+  record?: EncryptionRecord,
 ): Encryption | undefined {
   if (file === undefined) return undefined;
   let encryption: Encryption | undefined;
@@ -35,6 +37,7 @@ export function openEncryption(
     encryption ??= new Encryption(ciphers, rules);
     if (retirement === undefined) retirement = new KeyRetirement(encryption, rules, context);
     else void retirement.replace(rules);
+    record?.update(rules);
   };
   followConfigFile('encryption configuration', file, use, context);
   return encryption;

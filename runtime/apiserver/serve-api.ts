@@ -55,6 +55,7 @@ import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
 import { checkApiFeatures, externalAuthModule, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
+import { checkUnencrypted, EncryptionRecord } from './encryption-record';
 import { openFrontProxy, type FrontProxyOptions } from './front-proxy';
 import type { FrontProxyPki } from '../../setup/pki/memory-credentials';
 import { controllersOf, workloadsOf } from './selected-controllers';
@@ -127,12 +128,19 @@ export async function serveApi(
 ): Promise<ServedApi> {
   const { wrapAdmission = (plugins: readonly AdmissionPlugin[]) => plugins } = backend;
   const shared = apiServerOptions(options, backend, context, defer);
+  const closed = new AbortController();
+  defer(() => closed.abort());
+  const { kv, overrides: { keyPrefix } = {} } = backend;
+  const store = { ...context, kv, keyPrefix, signal: closed.signal };
+  const record = new EncryptionRecord(store);
+  const encryption = openEncryption(options.encryptionProviderConfig, store, record);
   const { hint } = context;
   const hints = hint === undefined || shared.workloads !== undefined ? [] : [workloadsHint(hint)];
   const create = (features: FeatureSettings): ApiServer =>
     createApiServer({
       ...shared,
       ...features,
+      ...(encryption && { encryption }),
       admissionPlugins: (parts) => [
         ...wrapAdmission(shared.admissionPlugins(parts)),
         ...hints,
@@ -142,9 +150,6 @@ export async function serveApi(
       ...backend.overrides,
       control: { ...shared.control, ...backend.overrides?.control },
     });
-  const closed = new AbortController();
-  const { kv, overrides: { keyPrefix } = {} } = backend;
-  const store = { ...context, kv, keyPrefix, signal: closed.signal };
   const durable = backend.isInMemory ? undefined : store;
   const versioned = new VersionedApi(create, options, durable, backend.lastVersion);
   // A server in memory needs no file to live, and a test runner may hold many descriptors.
@@ -165,10 +170,13 @@ export async function serveApi(
   defer(() => closed.abort());
   const advertised = await resolveAdvertised(address, options.advertise);
   await backend.checkAccess?.();
+  const mayLackKeys = encryption === undefined && options.allowUndecodable !== true;
+  if (durable !== undefined && mayLackKeys) await checkUnencrypted(durable);
   await versioned.settle();
   const api = versioned.server;
   connections?.countIn(api.metrics);
   await api.start(advertised).catch(explainStartFailure);
+  if (durable !== undefined && encryption !== undefined) await record.begin();
   return { api, http, address, processes: shared.workloads?.processes };
 }
 
@@ -195,12 +203,6 @@ function apiServerOptions(
   const admission = loadAdmissionConfig(options, (message) => logger.warn(message));
   const closed = new AbortController();
   defer(() => closed.abort());
-  const encryption = openEncryption(options.encryptionProviderConfig, {
-    kv,
-    clock,
-    logger,
-    signal: closed.signal,
-  });
   const auditLog = openAuditLog(options, context);
   defer(() => auditLog?.close());
   const https = new NodeHttpsClient();
@@ -244,7 +246,6 @@ function apiServerOptions(
     control: { faults: options.enableFaults },
     undecodable: options.allowUndecodable === true ? 'allow' : 'report',
     withoutCache: !options.cache,
-    ...(encryption === undefined ? {} : { encryption }),
     ...(auditLog === undefined ? {} : { auditLog }),
   };
 }

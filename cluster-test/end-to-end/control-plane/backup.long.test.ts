@@ -98,7 +98,7 @@ t.test('an encrypted backup has the same objects in keelson', options, async (t)
   await cluster.stop();
   await t.rejects(
     cluster.up(['--no-encryption']),
-    /Check that --encryption-provider-config has the key/,
+    /This cluster encrypts .* Pass its --encryption-provider-config/,
   );
   await cluster.up(['--apiservers=0']);
   const { kubectl } = await startKubeApiserver(t, [...storageFlags(cluster), ...flags]);
