@@ -244,11 +244,11 @@ function storeAt(version: string): never {
   return { get: () => Promise.resolve({ keyValue }) } as never;
 }
 
-t.test('/version waits for the stored version, but responds while the store is down', async (t) => {
+t.test('/version waits for the stored version, and is 503 while the store is down', async (t) => {
   const { signal } = new AbortController();
   for (const [isDown, expected] of [
     [false, '1.33'],
-    [true, 'default'],
+    [true, { status: 503 }],
   ] as const) {
     const clock = new ManualClock();
     const create = ({ kubernetesVersion = 'default' }: FeatureSettings) =>
@@ -264,7 +264,7 @@ t.test('/version waits for the stored version, but responds while the store is d
     const response = api.handle({ path: '/version', signal } as never);
     clock.advance(isDown ? 3_000 : 2_999);
     if (!isDown) await api.settle();
-    t.equal(await response, expected);
+    t.match(await response, expected);
   }
 });
 
@@ -285,18 +285,19 @@ t.test('while the store is down, /version is what the data directory last saw', 
     clock.advance(3_000);
     const whileDown = await early;
     await api.settle();
-    return [whileDown, await ask()];
+    return [typeof whileDown === 'string' ? whileDown : whileDown.status, await ask()];
   };
-  t.same(await start('1.32'), ['1.36', '1.32'], 'nothing is known at first');
+  t.same(await start('1.36'), [503, '1.36'], 'nothing is known at first');
+  t.same(await start('1.32'), ['1.36', '1.32']);
   t.same(await start('1.32'), ['1.32', '1.32']);
   for (const other of [{ storage: undefined }, { endpoints: ['a:1'] }, { dataDir: directory }]) {
-    t.same(await start('1.33', other), ['1.36', '1.33'], 'the directory is of another store');
+    t.same(await start('1.33', other), [503, '1.33'], 'the directory is of another store');
   }
   t.same(await start('1.36'), ['1.32', '1.36'], 'the store decides');
   t.same(await start('1.36'), ['1.36', '1.36']);
   t.same(await start('1.37'), ['1.36', '1.37'], 'also above the default');
   writeFileSync(dataPaths(dataDir).cluster, '{');
-  t.same(await start('1.34'), ['1.36', '1.34'], 'an unusable file does not stop the server');
+  t.same(await start('1.34'), [503, '1.34'], 'an unusable file does not stop the server');
 });
 
 t.test('the last version follows other writers, and is saved only by the owner', (t) => {

@@ -1,6 +1,6 @@
 /** Keeps the store's Kubernetes version in `cluster.json`, for a start while the store is down. */
 import { statSync } from 'node:fs';
-import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS } from '../../apiserver/features';
+import { KUBERNETES_VERSIONS } from '../../apiserver/features';
 import type { Logger } from '../../base/ports/logger';
 import {
   dataPaths,
@@ -40,8 +40,7 @@ export function lastVersionOf(
 
 function saveVersion(paths: DataPaths, kubernetesVersion: string): void {
   // Read again, since another API server may have written it while this one waited for the store.
-  const { kubernetesVersion: saved = DEFAULT_KUBERNETES_VERSION } = requireClusterFile(paths);
-  if (saved === kubernetesVersion) return;
+  if (requireClusterFile(paths).kubernetesVersion === kubernetesVersion) return;
   // A file that root has replaced would be unreadable for the user who runs the cluster.
   const user = process.geteuid?.();
   if (user !== undefined && user !== statSync(paths.cluster).uid) return;

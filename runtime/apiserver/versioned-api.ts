@@ -2,7 +2,7 @@
  * An API server over a durable store, whose version may have to be read from that store. Probes
  * need an answer while the store is down, so a server of the last known version, or else of the
  * default one, stands in until then. Requests whose answer depends on the version first wait for
- * the store, as long as a start takes.
+ * the store, as long as a start takes, and then get 503 unless the version is known.
  */
 import type { ApiServer } from '../../apiserver/api-server';
 import {
@@ -10,15 +10,23 @@ import {
   type FeatureSettings,
   type KubernetesVersion,
 } from '../../apiserver/features';
-import type { ApiHandler } from '../../apiserver/machinery/api-handler';
+import type { ApiHandler, ApiResponse } from '../../apiserver/machinery/api-handler';
+import { encodeJson } from '../../apiserver/machinery/json';
+import { serviceUnavailable } from '../../apiserver/machinery/status';
 import { Condition } from '../../base/async/condition';
 import { checkVersion } from './check-options';
 import { readVersion, recordVersion, type VersionedStore } from '../../apiserver/stored-version';
 
 /** Clients cache these answers, so they should not get those of another version. */
 const VERSIONED_PATH = /^\/(version|apis?|openapi)(\/|$)/;
-/** How long after the start requests wait for the store. Then the stand-in server responds. */
+/** How long after the start requests wait for the store. */
 const STORE_WAIT_MS = 3_000;
+
+const UNKNOWN_VERSION: ApiResponse = {
+  status: 503,
+  headers: { 'content-type': 'application/json', 'retry-after': '1' },
+  body: encodeJson(serviceUnavailable('the API server is waiting for its store', 1).status),
+};
 
 /** A local copy of the store's version. The store decides as soon as it responds. */
 export interface LastVersion {
@@ -65,7 +73,10 @@ export class VersionedApi {
     const ms = Math.max(0, this.#waitEndsMs - clock.monotonicMs());
     return this.#settled
       .until(() => !this.#isProvisional, request.signal, { clock, ms })
-      .then(() => this.#server.handle(request));
+      .then(() => {
+        const isGuess = this.#isProvisional && this.#last?.version === undefined;
+        return isGuess ? UNKNOWN_VERSION : this.#server.handle(request);
+      });
   };
 
   /** Call before the server's start. Throws a `CommandError` if the version would move down. */

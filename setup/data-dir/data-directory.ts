@@ -67,7 +67,7 @@ export interface ClusterFile {
    * Set once the cluster's objects are in an etcd. The data of its replicas, if any, is then old.
    */
   readonly storage?: 'etcd' | undefined;
-  /** A copy of the store's record, as an API server last read it; absent for the default. */
+  /** A copy of the store's record, as an API server last read it. */
   readonly kubernetesVersion?: string;
   /** The names of the login flags at the last start of `keelson up`, without their values. */
   readonly loginFlags?: readonly string[];
