@@ -312,7 +312,7 @@ t.test('a value that is not an object is reported, and a missing key is fatal (K
   await isStatus('/readyz/stored-objects', 200);
 });
 
-t.test('a stored field that is dropped on read is logged once', async (t) => {
+t.test('an object with invalid fields is logged once, with their paths', async (t) => {
   const warnings: unknown[] = [];
   const logger = { ...nullLogger, warn: (_: string, fields: unknown) => warnings.push(fields) };
   const api = await startTestApi(t, { logger, withoutCache: true });
@@ -326,9 +326,11 @@ t.test('a stored field that is dropped on read is logged once', async (t) => {
     pod('respelled', { resources: { limits: { cpu: '0.5', memory: '0Mi' } } }),
     pod('invalid', { tty: 'yes', resources: { limits: { memory: '1GB' } } }),
   ]);
-  for (let i = 0; i < 2; i++) t.equal((await api.get('/api/v1/pods')).json.items.length, 2);
+  t.equal((await api.get('/api/v1/namespaces/default/pods/respelled')).status, 200);
+  for (let i = 0; i < 2; i++) t.equal((await api.get('/api/v1/pods')).status, 500);
   const fields = 'spec.containers[0].tty, spec.containers[0].resources.limits.memory';
-  t.same(warnings, [{ key: '/registry/pods/default/invalid', fields }]);
+  t.match(warnings, [{ key: '/registry/pods/default/invalid', reason: fields }]);
+  t.equal(warnings.filter((each) => 'key' in (each as object)).length, 1);
 });
 
 for (const [first, then] of [

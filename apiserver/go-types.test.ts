@@ -272,6 +272,28 @@ t.test('what 0.1.0 stored is listed, watched, labelled and deleted (K78)', async
   }
 });
 
+t.test('a stored object with a mistyped field is not served without it (K81)', async (t) => {
+  const api = await startTestApi(t);
+  const rule = { verbs: ['get'], apiGroups: [''], resources: ['secrets'] };
+  const store = async (kind: string, fields: JsonObject, metadata = {}) => {
+    const { url, apiVersion } = resourceOf(kind);
+    const object = {
+      kind,
+      apiVersion,
+      metadata: { name: 'a', namespace: 'default', ...metadata },
+      ...fields,
+    };
+    const key = utf8(`/registry/${kind.toLowerCase()}s/default/a`);
+    await api.kv.commit([{ key, value: utf8(JSON.stringify(object)) }]);
+    return api.get(`${url}/a`);
+  };
+  const undecodable = { status: 500, json: { message: /unable to decode the stored value/ } };
+  t.match(await store('Role', { rules: [{ ...rule, resourceNames: 'only' }] }), undecodable);
+  t.match(await store('ResourceQuota', { spec: { hard: { memory: '10GB' } } }), undecodable);
+  const harmless = { creationTimestamp: '0001-01-01T00:00:00Z', later: 1 };
+  t.equal((await store('Role', { rules: [rule] }, harmless)).status, 200);
+});
+
 t.test('the v1 annotations that 0.1.0 stored in a v2 autoscaler are converted', async (t) => {
   const api = await started;
   const kind = 'HorizontalPodAutoscaler';

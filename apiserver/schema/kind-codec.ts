@@ -2,6 +2,7 @@
 import { assert } from '../../base/assert';
 import { apiVersionOf, type GroupVersionKind, type JsonObject } from '../machinery/object';
 import type { BuiltinTypes } from './builtin-types';
+import { decodeTyped } from './decode';
 import { respellQuantities } from './equal-quantities';
 import type { StructType } from './go-types';
 import { toForm } from './normal-form';
@@ -36,6 +37,11 @@ export class KindCodec {
   /** `old` in the form to compare `current` with; see {@link respellQuantities}. */
   comparable<T extends JsonObject>(old: T, current: T): T {
     return respellQuantities(this.#type, old, current) as T;
+  }
+
+  /** Whether every known field has a value of its type. */
+  isDecodable(object: JsonObject): boolean {
+    return decodeTyped(this.#types, this.#kind, object).kind === 'decoded';
   }
 
   /** Whether the kind has this same type in an API version, as it has in some beta versions. */

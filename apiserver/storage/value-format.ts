@@ -17,7 +17,10 @@ export interface ValueFormat {
   normalize(object: KubernetesObject): KubernetesObject;
   /** Reads a value that another server wrote. Throws {@link UndecodableValue}. */
   parseForeign(value: Uint8Array): KubernetesObject;
-  /** The paths of the values that reading discards. Call it only for a value that was decoded. */
+  /**
+   * The paths of the values that reading discards. Call it only for a value that was decoded.
+   * Throws {@link UndecodableValue} if the object may not be served without them.
+   */
   readonly droppedFields?: (value: Uint8Array) => readonly string[];
   /** Rewrites the JSON text, for a kind whose clients depend on its exact bytes. */
   readonly escape?: (json: string) => string;

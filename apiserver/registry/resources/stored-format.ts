@@ -39,7 +39,12 @@ export function storedFormat(
       // Protobuf cannot hold a value of the wrong type.
       if (isProtobuf(value)) return [];
       const object = upgrade(toStorageVersion(stored, codec, parse(codec, value)));
-      return droppedFields(object, codec.persist(object));
+      const paths = droppedFields(object, codec.persist(object));
+      // Every release checked the types, except that 0.1.0 copied annotations into autoscalers.
+      if (paths.length === 0 || stored.upgradeStored !== undefined || codec.isDecodable(object))
+        return paths;
+      // Without the value, a limit would be gone, or a role or a selector would match more.
+      throw new UndecodableValue(`The stored value has invalid fields: ${paths.join(', ')}`);
     },
     ...(stored.escapeStored && { escape: stored.escapeStored }),
   };
