@@ -27,10 +27,10 @@ const FORMATS = { keelson: writeSnapshotFile, etcd: writeEtcdFile };
 /** Saves a small backup as the commands do, and returns the name of the file that it has kept. */
 async function save(
   path: string,
-  { force = false, write = writeSnapshotFile, logId = LOG_ID, puts = 1 } = {},
+  { force = false, write = writeSnapshotFile, logId = LOG_ID, puts = 1, keys = 1 } = {},
 ): Promise<string | undefined> {
   const target = await prepareTarget(path, force);
-  await writeSnapshot(path, { logId, puts, write: target.keeping(write) });
+  await writeSnapshot(path, { logId, puts, keys, write: target.keeping(write) });
   return target.kept().kept;
 }
 
@@ -58,7 +58,15 @@ for (const [format, write] of Object.entries(FORMATS)) {
       t.equal(await night({ puts: 5, logId: OTHER_LOG }), undefined);
       t.equal(await night({ puts: 0 }), `${path}.replaced.3`, 'emptied again');
       t.ok(readFileSync(`${path}.replaced`).equals(precious));
-      t.equal(readdirSync(folder).length, 4);
+      t.equal(await night({ puts: 10, keys: 10 }), undefined);
+      t.equal(await night({ puts: 11, keys: 5 }), undefined, 'half of the keys remain');
+      t.equal(
+        await night({ puts: 12, keys: 2, force: true }),
+        `${path}.replaced.4`,
+        'most are gone',
+      );
+      t.equal(await night({ puts: 13, keys: 2 }), undefined);
+      t.equal(readdirSync(folder).length, 5);
     });
   }
 }

@@ -6,13 +6,13 @@ import { CommandError } from '../../base/failure';
 import { linkOrCopy } from '../../base/files/durable';
 import { systemCode } from '../../base/node/errors';
 import type { writeSnapshotFile } from '../file/snapshot-file';
-import { supersedes } from '../read/own-backups';
+import { hasLostMostKeys, supersedes } from '../read/own-backups';
 import { readBackupIdentity } from '../read/backup-identity';
 import { headOf, isSnapshot } from '../read/backup-kind';
 
 /** A path that a backup may be saved to. */
 export interface SnapshotTarget {
-  /** Makes a writer keep the file that it replaces, unless the new one supersedes that. */
+  /** Makes a writer keep the file that it replaces, if that may be the better backup. */
   keeping(write: typeof writeSnapshotFile): typeof writeSnapshotFile;
   /** The new name of the file that was kept, if one was. */
   kept(): { readonly kept?: string };
@@ -58,7 +58,7 @@ async function mustKeep(path: string, written: string, force: boolean): Promise<
   const older = await readBackupIdentity(path);
   if (older === undefined) return !force || isSnapshot(await headOf(path));
   const newer = await readBackupIdentity(written);
-  return newer === undefined || !supersedes(newer, older);
+  return newer === undefined || !supersedes(newer, older) || hasLostMostKeys(newer, older);
 }
 
 /** Gives the file an unused second name. Any file that was kept before may be the last good one. */

@@ -26,7 +26,7 @@ export interface SnapshotSummary {
   /** ISO 8601. */
   readonly made: string;
   readonly clusterId: string;
-  /** The new name of the file that was there, unless this snapshot supersedes it. */
+  /** The new name of the file that was there, if that may be the better backup. */
   readonly kept?: string;
 }
 
