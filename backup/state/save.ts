@@ -50,12 +50,9 @@ export async function downloadSnapshot(
       reasons.push(`${address}: ${error.message}`);
     }
   }
-  const stale = options.serializable
-    ? ''
-    : " If the cluster has lost quorum, --serializable saves one replica's possibly stale state.";
   throw new CommandError(
-    `No replica provided a snapshot. ${reasons.join('; ')}.${stale} To save a member that serves ` +
-      'none, stop it, and run keelson snapshot salvage DIRECTORY FILE.',
+    `No replica provided a snapshot. ${reasons.join('; ')}. To save a member that has lost its ` +
+      'quorum, or serves none, stop it, and run keelson snapshot salvage DIRECTORY FILE.',
   );
 }
 

@@ -76,6 +76,8 @@ export interface AssemblyOptions {
   readonly holdLog?: (index: number) => Cancel;
   /** A summary of the log; absent without one. */
   readonly history?: () => Uint8Array;
+  /** See `watchUnsettledLog`; absent without a log. */
+  readonly hasUnsettledLog?: () => boolean;
   /** See `MemberStatus.indexCause`; absent without a memory budget. */
   readonly indexCause?: () => string | undefined;
   readonly askLeader: AskLeader;
@@ -219,6 +221,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     leaseTtlSecondsMin: Math.ceil((1.5 * electionTimeoutMs) / 1_000),
     onDamage,
     indexCause: options.indexCause,
+    hasUnsettledLog: options.hasUnsettledLog,
     askLeader: (ask) => options.askLeader(ask),
     status: () => options.status(),
     transfer: (targetId) => options.transfer(targetId),

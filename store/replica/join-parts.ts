@@ -38,6 +38,7 @@ import { guardedNetwork } from './withdrawal/guarded-network';
 import { HealingOutsiders } from './withdrawal/outsiders';
 import { Withdrawals } from './withdrawal/withdrawals';
 import { LoadMonitor } from '../load/load-monitor';
+import { watchUnsettledLog } from './snapshots/unsettled-log';
 
 const HISTORY_KEPT_MS = 5 * 60 * 1_000;
 
@@ -183,6 +184,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   });
 
   const load = new LoadMonitor(clock, logger, config.slowThresholds);
+  const lastTerm = (): number => wal.log.termAt(wal.log.lastIndex()) ?? 0;
   const assembled: AssembledStore = assembleStore({
     state,
     applier,
@@ -205,9 +207,10 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     leaseCheckpointMs: config.leaseCheckpointMs,
     leaseClock: options.leaseClock,
     leaseJournal: options.leaseJournal,
-    logEnd: { index: wal.log.lastIndex(), term: wal.log.termAt(wal.log.lastIndex()) ?? 0 },
+    logEnd: { index: wal.log.lastIndex(), term: lastTerm() },
     holdLog: (index) => node.holdLog(index),
     history: () => encodeHistory(node.guard.own()),
+    hasUnsettledLog: watchUnsettledLog(node, lastTerm),
     indexCause: (): string | undefined => jobs.space.indexCause,
     askLeader: (ask) => link.ask(ask),
     status: async () => {

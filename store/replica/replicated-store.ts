@@ -9,7 +9,7 @@ import type { LinearizableRead } from '../../raft/service';
 import { complementOf, hasAlarm, shownAlarms, type Alarm } from '../alarm';
 import type { AuthChange, AuthTable, Caller } from '../auth';
 import { disagreement, optimisticDeleteTxn, optimisticPutTxn } from '../command';
-import { isStoreError, type StoreError } from '../errors';
+import { isStoreError, storeError, type StoreError } from '../errors';
 import { openLocalWatch, type WatchFeed } from '../feed';
 import type {
   CountResult,
@@ -84,6 +84,7 @@ export interface ReplicatedStoreOptions {
   /** Runs a call on the leader, here or elsewhere, and retries it if the leader changes. */
   readonly askLeader: AskLeader;
   readonly indexCause?: (() => string | undefined) | undefined;
+  readonly hasUnsettledLog?: (() => boolean) | undefined;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
   readonly membership: Membership;
@@ -310,6 +311,10 @@ export class ReplicatedStore implements ServedStore {
   async openSnapshot({ serializable, withSessions }: SnapshotRequest): Promise<SnapshotReading> {
     // The state never goes back: what is there after the confirmation includes what it covers.
     if (!serializable) await this.currentRevision();
+    else if (withSessions !== true && this.#options.hasUnsettledLog?.() === true) {
+      const why = 'it has no leader, and its WAL may have acknowledged writes that its state lacks';
+      throw storeError('RAFT_NO_LEADER', `The member sends no backup: ${why}`);
+    }
     return this.#options.readings.open(withSessions === true ? 'whole' : 'backup');
   }
 

@@ -177,11 +177,11 @@ t.test('backups of keelson etcd', { skip: whyUnusable('etcd') ?? false }, async 
       const { errors } = await caller.ask(Maintenance.status, {});
       return errors.length > 0 || undefined;
     });
-    t.throws(() => save(), /no leader.*--serializable/);
+    t.throws(() => save(), /no leader.*snapshot salvage/);
     const file = newPath();
     const store = [`--endpoints=127.0.0.1:${survivor.port}`, '--insecure-plaintext'];
     const line = ['snapshot', 'save', file, '--format=etcd', ...store];
-    t.match(await keelson(line), { exitCode: 1, stderr: /--serializable/ });
+    t.match(await keelson(line), { exitCode: 1, stderr: /snapshot salvage/ });
     t.has(await keelson([...line, '--serializable']), { exitCode: 0 });
     const etcd = await restoreInEtcd(t, file);
     t.ok(history.equals(await historyOf(etcd.caller, 7, 12)));

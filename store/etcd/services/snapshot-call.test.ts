@@ -34,7 +34,7 @@ t.test('only root gets a snapshot, and only after a quorum has confirmed it (S90
     member.hasQuorum = false;
     await t.rejects(save(token), /timed out/, 'a slow leader is worth a retry');
     member.knowsLeader = false;
-    await t.rejects(save(token), /FAILED_PRECONDITION.*no leader.*--serializable/);
+    await t.rejects(save(token), /FAILED_PRECONDITION.*no leader.*snapshot salvage/);
     Object.assign(member, { hasQuorum: true, knowsLeader: true });
     await t.resolves(save(token));
   };

@@ -7,7 +7,7 @@ import { ETCD_VERSION, headerOf, type ServedMember } from '../served-member';
 
 const NO_QUORUM =
   'This member has no leader, so its backup could lack acknowledged writes. Use a member that ' +
-  'has one. If the quorum is lost, keelson snapshot save --serializable saves what this one has.';
+  'has one. If the quorum is lost, stop this one, and run keelson snapshot salvage DIRECTORY FILE.';
 
 /** Streams a backup to root. */
 export async function* streamSnapshot(

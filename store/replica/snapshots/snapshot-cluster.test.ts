@@ -190,3 +190,35 @@ t.test('a member catches up after a crash at any step (R43 to R46)', async (t) =
   }
   t.ok(marks.has('install finished at open'), 'the window of R44 was among them');
 });
+
+t.test('a survivor sends no backup that lacks acknowledged writes of its WAL', async (t) => {
+  for (const survives of ['a follower', 'an idle follower', 'the leader'] as const) {
+    const cluster = new SimReplicas(survives, 2);
+    const { simulator } = cluster;
+    await cluster.startAll();
+    const [other, [leader]] = await follower(cluster);
+    await whenEqual(cluster);
+    const [survivor, lost] = survives === 'the leader' ? [leader!, other] : [other, leader!];
+    const put = (key: string) =>
+      leader!.replica!.kv.optimisticPut(utf8(key), utf8(''), 0 as Revision);
+    cluster.network.clog(other.name, leader!.name);
+    const writing = put('acknowledged');
+    await simulator.runFor(100);
+    cluster.network.heal();
+    // The follower has the entry, and never hears of its commit.
+    if (survives === 'a follower') cluster.network.clog(leader!.name, other.name);
+    await simulator.runUntilSettled(writing);
+    await simulator.runFor(200);
+    cluster.kill(lost);
+    if (survives === 'the leader') put('never acknowledged').catch(() => undefined);
+    await simulator.runFor(GONE_MS);
+    const open = (withSessions: boolean) =>
+      simulator.runUntilSettled(
+        survivor.replica!.kv.openSnapshot({ serializable: true, withSessions }),
+      );
+    if (survives === 'a follower') {
+      t.has(await open(true), { revision: 1 }, 'a member that rebuilds has its own WAL');
+      await t.rejects(open(false), { code: 'RAFT_NO_LEADER', message: /its WAL may have/ });
+    } else t.has(await open(false), { revision: 2 }, survives);
+  }
+});
