@@ -42,6 +42,8 @@ export interface RestoreTarget {
   /** Must be empty. */
   readonly engine: KvEngine;
   readonly memberCount: number;
+  /** Whether `openStore` will run the members. */
+  readonly isEmbedded?: boolean | undefined;
   /** Above the revision of the snapshot, or equal to it to keep the history. */
   readonly revision: Revision;
   readonly tuning?: StoreTuning | undefined;
@@ -94,10 +96,11 @@ export class RestoreWriter {
     return this.#writer.startWrite();
   }
 
-  /** Only a sole member frees the locks of dead processes, so in a cluster they get a TTL. */
+  /** Only a sole `openStore` frees the locks of dead processes, so elsewhere they get a TTL. */
   #putLease(key: Uint8Array, value: Uint8Array): void {
     const lease = decodeLease('the snapshot', key, value);
-    if (lease.ttlSeconds === LIFELONG_TTL_SECONDS && this.#options.memberCount > 1) {
+    const { memberCount, isEmbedded = false } = this.#options;
+    if (lease.ttlSeconds === LIFELONG_TTL_SECONDS && (memberCount > 1 || !isEmbedded)) {
       putLease(new RecordWriter(), this.#summed, {
         ...lease,
         ttlSeconds: LOCK_TTL_SECONDS,

@@ -31,11 +31,18 @@ async function restoreOf(
   revision: typeof BASE,
   pieceBytes: number,
   members = MEMBERS,
+  isEmbedded = false,
 ) {
   const reading = source.store.export('backup');
   const engine = new MemoryEngine();
   const { header } = await reading.meta();
-  const restore = new StateRestore({ engine, header, memberCount: members.length, revision });
+  const restore = new StateRestore({
+    engine,
+    header,
+    memberCount: members.length,
+    isEmbedded,
+    revision,
+  });
   for (;;) {
     const piece = await reading.next(pieceBytes);
     if (piece === undefined) break;
@@ -64,7 +71,7 @@ t.test('a restore keeps keys and leases, and has new members and revisions', asy
   await t.rejects(StateStore.open({ engine, clusterId: '00000000000000c1' }), /belongs to cluster/);
 });
 
-t.test('a lock of a shared directory gets a TTL in a cluster', async (t) => {
+t.test('a lock of a shared directory gets a TTL, unless a sole openStore frees it', async (t) => {
   const source = await Bench.open();
   await source.one({ kind: 'leaseGrant', leaseId: LEASE, ttlSeconds: LIFELONG_TTL_SECONDS });
   await source.apply(put('lock', '', LEASE));
@@ -73,8 +80,14 @@ t.test('a lock of a shared directory gets a TTL in a cluster', async (t) => {
   t.equal(bench.store.stateHash(), source.store.stateHash());
   await bench.one({ kind: 'leaseRevoke', leaseId: LEASE });
   t.equal((await bench.store.ranges.list(ALL, {})).keyValues.length, 0);
-  const alone = await restoreOf(source, BASE, 50, MEMBERS.slice(0, 1));
-  t.match([...alone.bench.store.leases()], [{ ttlSeconds: LIFELONG_TTL_SECONDS }], 'but not alone');
+  for (const [members, isEmbedded, ttlSeconds] of [
+    [MEMBERS, true, 15],
+    [MEMBERS.slice(0, 1), false, 15],
+    [MEMBERS.slice(0, 1), true, LIFELONG_TTL_SECONDS],
+  ] as const) {
+    const { store } = (await restoreOf(source, BASE, 50, members, isEmbedded)).bench;
+    t.match([...store.leases()], [{ ttlSeconds }]);
+  }
 });
 
 t.test('old revisions are compacted, so that a stale cache cannot resume', async (t) => {

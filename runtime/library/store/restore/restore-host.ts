@@ -53,7 +53,7 @@ async function restoreMember(task: RestoreTask, signal: AbortSignal): Promise<Re
       const identify: NewMember['identify'] = () =>
         identityOf(task, [plan.revision, plan.digest()]);
       const memberCount = Object.keys(members).length;
-      const member = { name: id, directory: root, memberCount, identify };
+      const member = { name: id, directory: root, memberCount, isEmbedded: true, identify };
       // Deferred, so that two copies of this directory cannot pass for one member (R66).
       await writeMember(member, plan, 'deferred', onProgress);
       return { ...identify(), first: plan.revision };
