@@ -61,6 +61,8 @@ export class ClientChannel {
   readonly #owner: ChannelOwner;
   readonly #stalls: StallTimer;
   readonly #rollback: RollbackCheck;
+  /** Messages for watches that wait for the rollback check. Their windows bound them. */
+  readonly #held: Parameters<WatchTable['receive']>[] = [];
   #lastId = 0;
 
   constructor(options: ChannelOptions, owner: ChannelOwner) {
@@ -89,6 +91,7 @@ export class ClientChannel {
     });
     this.watches = new WatchTable({
       ...common,
+      refuse: (startRevision) => this.#rollback.refuse(startRevision),
       beforeAttach: () => this.#rollback.ask(),
       deadlineMs: () => {
         this.requests.sweepLater();
@@ -193,12 +196,19 @@ export class ClientChannel {
 
   #onMessage(connection: ClientConnection, { id, body }: ServerMessage): void {
     this.#rollback.see(id, body);
+    const { isJudging } = this.#rollback;
+    if (!isJudging && this.#held.length > 0) {
+      for (const held of this.#held.splice(0)) this.watches.receive(...held);
+    }
     switch (body.kind) {
       case 'watchStarted':
+        this.watches.receive(connection, id, body);
+        return;
       case 'events':
       case 'progress':
       case 'watchEnded': {
-        this.watches.receive(connection, id, body);
+        if (isJudging) this.#held.push([connection, id, body]);
+        else this.watches.receive(connection, id, body);
         return;
       }
       case 'failure': {

@@ -22,6 +22,8 @@ export interface WatchTableHost {
   reason(): string;
   /** The deadline for a wait that starts now. */
   deadlineMs(): number;
+  /** Why no watch may start at this revision, if so. */
+  refuse(startRevision: Revision): StoreError | undefined;
   /** A watch is about to be sent on the current connection. */
   beforeAttach(): void;
   /** A watch without a start revision has learnt it, or has ended. */
@@ -106,6 +108,11 @@ export class WatchTable implements WatchClient {
     }
     if (signal?.aborted === true) {
       watch.close();
+      return watch;
+    }
+    const loss = this.#host.refuse(startRevision);
+    if (loss !== undefined) {
+      watch.fail(loss);
       return watch;
     }
     if (signal !== undefined) {

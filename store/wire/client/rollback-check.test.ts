@@ -1,6 +1,7 @@
 /** A watch ends once its store has lost what the client has seen, and only then (S98). */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
+import { delay } from '../../../base/ports/clock';
 import { FaultyProcess, type Simulator } from '../../../base/test-support/simulator';
 import { StoreClient } from '../../client/store-client';
 import { storeError } from '../../errors';
@@ -11,6 +12,8 @@ import { double, World } from '../../test-support/wire-world';
 import { createKvClient } from './kv-client';
 
 const WENT_BACK = { code: 'STORE_FUTURE_REVISION', retriable: false, message: /from revision 4 / };
+
+const marks = (logId: string) => [logMark({ memberId: '0'.repeat(15) + '1', logId })];
 
 function follow(feed: AsyncIterable<object>) {
   const seen: { steps: number; error?: unknown } = { steps: 0 };
@@ -76,6 +79,62 @@ t.test('a watch that opens later cannot resume on the old copy either', async (t
   t.match(seen.error, WENT_BACK);
 });
 
+t.test('no event of the old copy precedes the error', async (t) => {
+  const { world, simulator, copy, client, process } = await withOldCopy();
+  await put(simulator, copy, 'other');
+  process.kill();
+  const seen = watchAll(client, 3);
+  const { clock } = simulator.process('timer');
+  const currentRevision = () => delay(clock, 100).then(() => copy.currentRevision());
+  await world.serve('a', double(copy, { currentRevision }));
+  await simulator.runUntil('the watch ends', () => seen.error !== undefined);
+  t.match(seen, { steps: 0, error: WENT_BACK });
+});
+
+t.test('a member that cannot answer the check still serves its events', async (t) => {
+  for (const hasLeader of [false, true]) {
+    const { world, simulator, latest, client, process } = await withOldCopy();
+    process.kill();
+    const seen = watchAll(client, 4);
+    const { clock } = simulator.process('timer');
+    const currentRevision = async (): Promise<never> => {
+      await (hasLeader ? delay(clock, 100) : new Promise(() => undefined));
+      throw storeError('RAFT_NO_LEADER', 'none');
+    };
+    await world.serve('a', double(latest, { currentRevision }), { hasLeader: () => hasLeader });
+    await simulator.runUntil('the event arrives', () => seen.steps > 0);
+    t.strictSame(seen, { steps: 1 });
+  }
+});
+
+t.test('another founding is remembered for a watch that continues an earlier read', async (t) => {
+  // The client has seen revision 4 of the first founding.
+  for (const [start, fails] of [
+    [5, true],
+    [6, false],
+    [0, false],
+  ] as const) {
+    const world = new World('founded between list and watch');
+    const { simulator } = world;
+    const [{ kv: first }, { kv: second }] = [await world.store(), await world.store()];
+    const { process } = await world.serve('a', first, { logMarks: marks('a'.repeat(32)) });
+    const client = world.client(['a']);
+    await put(simulator, client, 'a', 'b', 'c');
+    await put(simulator, second, 'v', 'w', 'x', 'y');
+    process.kill();
+    await world.serve('a', second, { logMarks: marks('b'.repeat(32)) });
+    await world.run(client.get(utf8('/a')));
+    const seen = watchAll(client, start);
+    await put(simulator, client, 'z');
+    await simulator.runUntil('it goes on', () => seen.steps > 0 || seen.error !== undefined);
+    t.match(seen, fails ? { steps: 0, error: { message: /founded or restored/ } } : { steps: 1 });
+    if (!fails) continue;
+    const next = watchAll(client, start);
+    await simulator.runUntil('it goes on', () => next.steps > 0 || next.error !== undefined);
+    t.equal(next.error, undefined, 'the program has been told once');
+  }
+});
+
 t.test('the check outlasts an election', async (t) => {
   const { world, simulator, copy, client, process } = await withOldCopy();
   const seen = watchAll(client, 5);
@@ -100,7 +159,6 @@ t.test('a member that lags, and names no logs, ends no watch', async (t) => {
 });
 
 t.test('a new log ends a watch only once its member is part of a quorum', async (t) => {
-  const marks = (logId: string) => [logMark({ memberId: '0'.repeat(15) + '1', logId })];
   for (const isElected of [false, true]) {
     const world = new World('wiped');
     const { kv } = await world.store();

@@ -7,6 +7,8 @@
  *
  *   - Its linearizable revision is below one that the client has seen before it asked.
  *   - It has a leader, and knows a member by another log than the previous replica did (S69).
+ *
+ * If no watch is open, the second proof is kept for the next one that continues an earlier read.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import { finalError, type StoreError } from '../../errors';
@@ -16,6 +18,7 @@ import type { ServerBody } from '../messages';
 import type { ClientConnection } from './client-connection';
 
 const RETRY_DELAY_MS = 100;
+const FOUNDED_AGAIN = 'it has been founded or restored again';
 
 /** What the check needs of its client. */
 export interface RollbackHost {
@@ -32,6 +35,8 @@ export class RollbackCheck {
   /** The newest revision from before the current connection; 0 once that has been checked. */
   #uncheckedRevision = 0;
   #newestRevision = 0;
+  /** The newest revision seen of a former founding, until a watch has reported that; else 0. */
+  #lostRevision = 0;
   #logMarks: LogMarks = [];
   /** The marks of a replica without a leader, which may be one member that has lost its data. */
   #unprovenMarks: LogMarks = [];
@@ -45,6 +50,17 @@ export class RollbackCheck {
   /** The newest revision in any response so far, unless the store has lost it (S50). */
   get seenRevision(): Revision {
     return Math.max(this.#uncheckedRevision, this.#newestRevision) as Revision;
+  }
+
+  /** Whether events must wait, because a response that may end their watches is about to come. */
+  get isJudging(): boolean {
+    return this.#askedId !== undefined && this.#host.current()?.hasLeader === true;
+  }
+
+  /** The error of a new watch whose start may be a revision of a former founding. */
+  refuse(startRevision: Revision): StoreError | undefined {
+    if (this.#lostRevision === 0 || startRevision === 0) return undefined;
+    return startRevision > this.#lostRevision + 1 ? undefined : this.#report(FOUNDED_AGAIN);
   }
 
   /** Call it before the watches resume on `connection`. */
@@ -89,9 +105,11 @@ export class RollbackCheck {
     this.#askedId = undefined;
     if (response.kind === 'revision') {
       const seen = this.#uncheckedRevision;
+      const hasEnded = this.#adopt(this.#unprovenMarks);
       this.#uncheckedRevision = 0;
-      if (this.#adopt(this.#unprovenMarks) || response.revision >= seen) return;
-      this.#fail(`it has gone back from revision ${seen} to ${response.revision}`);
+      if (hasEnded || response.revision >= seen) return;
+      const proof = `it has gone back from revision ${seen} to ${response.revision}`;
+      this.#host.failWatches(this.#report(proof));
     } else if (response.kind === 'failure' && response.failure.code !== 'STORE_AUTH_REFUSED') {
       this.#cancelRetry?.();
       this.#cancelRetry = this.#host.clock.after(RETRY_DELAY_MS, () => this.ask());
@@ -103,16 +121,20 @@ export class RollbackCheck {
     const isOther = compareFoundings(this.#logMarks, logMarks) === 'other';
     if (logMarks.length > 0) this.#logMarks = logMarks;
     this.#unprovenMarks = [];
-    if (!isOther || !this.#host.hasWatches()) return false;
-    this.#uncheckedRevision = 0;
-    this.#fail('it has been founded or restored again');
+    if (!isOther) return false;
+    this.#lostRevision = Math.max(this.#lostRevision, this.#uncheckedRevision);
+    if (!this.#host.hasWatches()) return false;
+    this.#host.failWatches(this.#report(FOUNDED_AGAIN));
     return true;
   }
 
-  #fail(proof: string): void {
+  /** The program hears of a loss once: its next watch may start from a new list. */
+  #report(proof: string): StoreError {
+    this.#uncheckedRevision = 0;
+    this.#lostRevision = 0;
     const message =
       `Watch failed: the store has lost its history: ${proof}. Check that it runs on the right ` +
       'data. Then discard what you have read from it, and list again';
-    this.#host.failWatches(finalError('STORE_FUTURE_REVISION', message));
+    return finalError('STORE_FUTURE_REVISION', message);
   }
 }
