@@ -7,6 +7,7 @@
 {{- if $isWanted }}
 {{- $secret := printf "%s-%s" $name $use }}
 {{- $existing := lookup "v1" "Secret" $.Release.Namespace $secret }}
+{{- $authority := dig "data" "ca.crt" "" $existing | b64dec }}
 ---
 apiVersion: v1
 kind: Secret
@@ -34,9 +35,21 @@ data:
   {{- /* Each side has its own CA, whose key is dropped, so no other certificate can be a peer's. */}}
   {{- $ca := genCA (print $secret "-ca") 3650 }}
   {{- $pair := genSignedCert $secret nil $hosts 3650 $ca }}
+  {{- $authority = $ca.Cert }}
   ca.crt: {{ b64enc $ca.Cert }}
   tls.crt: {{ b64enc $pair.Cert }}
   tls.key: {{ b64enc $pair.Key }}
   {{- end }}
+{{- if eq $use "server" }}
+---
+# For clients, which must not get the server's key.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-ca
+  labels: {{ include "keelson.labels" $ }}
+data:
+  ca.crt: {{ quote $authority }}
+{{- end }}
 {{- end }}
 {{- end }}

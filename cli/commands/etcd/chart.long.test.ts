@@ -169,6 +169,10 @@ t.test('it installs in a restricted namespace, and its Secrets outlive the relea
   t.ok(read(peer['tls.crt']).verify(publicKey));
   t.notOk(read(server['tls.crt']).verify(publicKey), "the clients' side has another CA");
   t.ok(read(server['tls.crt']).checkHost('store-keelson.default.svc'));
+  const forClients = async () =>
+    (JSON.parse(await kubectl.ok(['get', 'cm/store-keelson-ca', '-o=json'])) as Manifest).data;
+  const authority = { 'ca.crt': Buffer.from(server['ca.crt']!, 'base64').toString() };
+  t.strictSame(await forClients(), authority);
 
   const upgrade = (values: string) => {
     const args = ['upgrade', 'store', CHART, '--reuse-values', `--set=${values}`];
@@ -190,4 +194,5 @@ t.test('it installs in a restricted namespace, and its Secrets outlive the relea
   await helm('uninstall', 'store');
   await helm('install', 'store', CHART, '--set=image=k:2');
   t.strictSame(await secrets(), first);
+  t.strictSame(await forClients(), authority);
 });
