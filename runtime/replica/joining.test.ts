@@ -16,6 +16,7 @@ import { CLOSE_CODES } from '../../raft/transport/hello';
 import { HELLO_SCHEMA } from '../../store/replica';
 import { Auth, KV } from '../../store/etcd/proto';
 import { enterService } from '../../store/replica/membership/promotion';
+import { openRemoteSnapshot } from '../../store/wire';
 import { memberOptions } from '../library/store/test-support';
 import type { NamedMember } from '../../setup/settings/options';
 import { connectStore, openStore } from '../store-entry';
@@ -129,6 +130,47 @@ for (const kind of ['shared', 'http', 'https', 'certified'] as const) {
     t.equal(await secretAt(await start(members, 1, { join: true, joinUser })), '42');
   });
 }
+
+t.test(
+  "with one CA, a client's certificate admits a member only while there are no users",
+  async (t) => {
+    const issue = await newAuthority(directory, 'one-ca');
+    const [tls, eve] = [await issue('member'), await issue('eve')];
+    const listenUrls = ['http://127.0.0.1:0', 'https://127.0.0.1:0'];
+    const start = starter(t, 'one-ca', (address) => ({
+      client: { listenUrls, tls },
+      peer: { listenUrls: [`https://${address}`], tls },
+    }));
+    const planned = await planMembers(2);
+    const first = await start(planned.slice(0, 1), 0);
+    const [authority, certificate, key] = [eve.ca, eve.cert, eve.key].map((it) =>
+      readFileSync(it, 'utf8'),
+    );
+    const identity = { authority: authority!, certificate: certificate!, key: key! };
+    const network = new WsNetwork({ security: { kind: 'tls', identity } });
+    const download = async () => {
+      const source = { network, clock: new RealClock(), address: planned[0]!.address };
+      const request = { serializable: true, withSessions: true, silenceMs: 20_000 };
+      (await openRemoteSnapshot({ ...source, ...request })).close();
+    };
+    await t.resolves(download(), "kubeadm's members have nothing but their certificates");
+    await enable(t, first);
+    await t.rejects(download(), { code: 'STORE_AUTH_REFUSED' });
+
+    const members = await add(first, planned[1]!);
+    const anonymous = await start(members, 1, { join: true });
+    await t.rejects(anonymous.ended!, NO_USER);
+    t.equal(anonymous.replica.kv.localRevision(), 1, 'it has received nothing');
+    await anonymous.close();
+    const second = await start(members, 1, { join: true, joinUser: 'root:ro:ot' });
+    t.equal(await secretAt(second), '42');
+    await second.close();
+    const again = await start(members, 1, { join: true });
+    const { leaseId } = await first.replica.kv.grantLease(60);
+    await again.replica.kv.currentRevision();
+    t.has(await again.replica.kv.keepAliveLease(leaseId), { ttlSeconds: 60 }, 'it forwards calls');
+  },
+);
 
 /** Sends one hello, and resolves with `accepted` or the reason for closing. */
 function greet(address: string, protocol: Protocol, hello: Hello) {

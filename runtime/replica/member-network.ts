@@ -34,6 +34,8 @@ export interface MemberNetwork {
   /** Takes this member's address in that table. */
   readonly setOwnAddress?: (address: string) => void;
   readonly originOf: OriginOf;
+  /** Whether others than the members can get a certificate that the peer ports accept. */
+  readonly isPeerCaShared?: boolean;
   /** Absent without TLS. */
   readonly holderOf?: CertificateRule;
   /** What it advertises to clients, once it listens; absent with one port. */

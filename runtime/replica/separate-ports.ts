@@ -60,6 +60,7 @@ interface DialOptions {
 export class SeparatePorts implements MemberNetwork {
   readonly network: Network;
   readonly holderOf: CertificateRule;
+  readonly isPeerCaShared: boolean;
   /** The client ports come first, because the response to a peer's handshake has their URLs. */
   readonly #ports: readonly Port[];
   readonly #dialler: PeerDialler;
@@ -92,9 +93,11 @@ export class SeparatePorts implements MemberNetwork {
     this.#clientTls = loadTls('client', [...clients, ...this.#metrics], client.tls, parts);
     // Only for a member that serves, so that a join does not say it twice.
     const intruder = parts.peerWeb && intruderOf(peer.tls, peerTls, this.#clientTls);
+    this.isPeerCaShared = intruder !== undefined;
     if (intruder !== undefined) {
       parts.logger.warn(
-        `${intruder} can act as a member: set --peer-cert-allowed-cn or --peer-cert-allowed-hostname`,
+        `${intruder} can act as a member while authentication is off: set ` +
+          '--peer-cert-allowed-cn or --peer-cert-allowed-hostname',
       );
     }
     const { connections, web, peerWeb } = parts;
@@ -199,12 +202,10 @@ export class SeparatePorts implements MemberNetwork {
       for (const { side, scheme, address, network, isAdopted } of this.#ports) {
         const origin = { mayBePeer: side === 'peer', mayBeClient: side === 'client', scheme };
         const isCertifiedPeer = scheme === 'https' && this.#demandsPeerCertificate;
+        const asPeer = { ...origin, isCertifiedPeer, isPeerCaShared: this.isPeerCaShared };
         const acceptHere: Acceptor = (link, protocol) => {
           const holder = this.holderOf({ commonName: link.commonName, dnsNames: link.peerNames });
-          this.#origins.set(
-            link,
-            origin.mayBeClient ? { ...origin, holder } : { ...origin, isCertifiedPeer },
-          );
+          this.#origins.set(link, origin.mayBeClient ? { ...origin, holder } : asPeer);
           return accept(link, protocol);
         };
         const adopted = isAdopted === true ? network.adopt(acceptHere) : undefined;
@@ -224,7 +225,7 @@ export class SeparatePorts implements MemberNetwork {
   }
 }
 
-/** Describes, for a warning, who besides the members would pass the peer certificate check. */
+/** Describes who besides the members would pass the peer certificate check. */
 function intruderOf(given?: PortTls, peer?: ReloadedTls, client?: ReloadedTls): string | undefined {
   if (given === undefined || peer?.identity.authority === undefined) return undefined;
   const { ca, dialWith, allowedCommonNames = [], allowedHostnames = [] } = given;

@@ -149,6 +149,7 @@ async function assemble(
     config: {
       ...config,
       ...proofsOf(options, membership),
+      isPeerCaShared: ports.isPeerCaShared === true,
       isLogCreationAllowed: options.existing !== true,
       ...keptBy(options),
       slowThresholds: {

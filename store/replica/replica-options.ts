@@ -58,6 +58,8 @@ export interface ReplicaConfig {
   readonly isMutuallyAuthenticated?: boolean;
   /** Whether the peer ports demand a certificate, though it need not name the member. */
   readonly hasCertifiedPeers?: boolean;
+  /** Whether clients can get such a certificate too, so that it counts only without users. */
+  readonly isPeerCaShared?: boolean;
   /** Whether the members heal themselves, so that a removal needs a record to last (S89). */
   readonly isSelfHealing?: boolean;
   /** A user with the root role, to join without a certificate if authentication is enabled. */

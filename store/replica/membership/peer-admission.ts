@@ -1,6 +1,6 @@
 /**
  * Keeps programs without a credential out of Raft, where authentication is enabled and peers have
- * no certificates (S51).
+ * no certificates, or none that differ from the clients' (S51).
  *
  * Every hello needs a proof. A log ID is none, because any client can read it before `auth enable`.
  *
@@ -88,7 +88,8 @@ export class MemberAdmission implements PeerAdmission {
     const { memberId, proof = '' } = hello;
     const { isMutuallyAuthenticated = false, hasCertifiedPeers = false } = options.config;
     const isCertified = hasCertifiedPeers && !(isDialled && this.#hasPlainUrl(memberId));
-    if (isMutuallyAuthenticated || isCertified) return 'admitted';
+    const isProof = isCertified && options.config.isPeerCaShared !== true;
+    if (isMutuallyAuthenticated || isProof) return 'admitted';
     const { isEnabled } = state.current.auth();
     if (!isEnabled && !this.#expectsAuthentication()) return 'admitted';
     const [ticket = '', signature = ''] = proof.split(' ');

@@ -69,7 +69,9 @@ export class ConnectionAccess {
   ) {
     this.#gate = gate;
     this.#store = store;
-    this.#peer = new PeerAccess(origin, authentication?.members);
+    const hasUsers = (): boolean =>
+      store.auth().isEnabled || (this.#lacksUsers() && gate?.gap() !== 'unheard');
+    this.#peer = new PeerAccess(origin, authentication?.members, hasUsers);
     this.#authentication = authentication;
     this.#holder = origin.holder;
     this.#name = typeof origin.holder === 'object' ? origin.holder.user : undefined;

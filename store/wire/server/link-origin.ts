@@ -9,6 +9,8 @@ export interface LinkOrigin {
   readonly mayBePeer: boolean;
   /** The link's certificate proves that the other end is a peer. */
   readonly isCertifiedPeer?: boolean;
+  /** Others than peers can get such a certificate, so it does not stand in for a user. */
+  readonly isPeerCaShared?: boolean;
   /** The DNS names in a certificate that the cluster's own CA has issued to a peer. */
   readonly peerNames?: readonly string[];
   readonly mayBeClient: boolean;

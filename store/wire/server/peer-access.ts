@@ -3,6 +3,7 @@
  * member proves itself by its certificate, or else by a signed login. The exceptions are for
  * members that can do neither: those that join, or rebuild their state. On a separate peer port, a
  * certificate is proof only until a member has been removed, because that keeps its own (S89).
+ * One from a CA that also signs clients is proof only while authentication is off.
  */
 import { storeError, type StoreError } from '../../errors';
 import type { Membership } from '../../membership';
@@ -52,12 +53,14 @@ export function notConnected(): StoreError {
 export class PeerAccess {
   readonly #origin: LinkOrigin;
   readonly #members: KnownMembers | undefined;
+  readonly #hasUsers: () => boolean;
   #login: Login | undefined;
   #isSigned = false;
 
-  constructor(origin: LinkOrigin, members: KnownMembers | undefined) {
+  constructor(origin: LinkOrigin, members: KnownMembers | undefined, hasUsers: () => boolean) {
     this.#origin = origin;
     this.#members = members;
+    this.#hasUsers = hasUsers;
   }
 
   logIn(login: Login): void {
@@ -110,7 +113,8 @@ export class PeerAccess {
   }
 
   #isMember(): boolean {
-    return this.#origin.isCertifiedPeer === true || this.#hasSigned();
+    const { isCertifiedPeer = false, isPeerCaShared = false } = this.#origin;
+    return (isCertifiedPeer && !(isPeerCaShared && this.#hasUsers())) || this.#hasSigned();
   }
 
   #hasSigned(): boolean {
