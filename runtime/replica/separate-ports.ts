@@ -103,8 +103,9 @@ export class SeparatePorts implements MemberNetwork {
     const { connections, web, peerWeb } = parts;
     const peerPorts = peers.map((url) => {
       const served = { connections, ...(peerWeb && { web: peerWeb }) };
-      const isGuarded = isLoopback(url.address) && hasCertifiedClients(client);
-      const sameUser = isGuarded ? { remedy: PEER_TLS_REMEDY, logger: parts.logger } : undefined;
+      const isOptional = !hasCertifiedClients(client);
+      const guard = { remedy: PEER_TLS_REMEDY, logger: parts.logger, isOptional };
+      const sameUser = isLoopback(url.address) ? guard : undefined;
       return portOf('peer', url, peerTls, { ...served, sameUser });
     });
     if (peers.length === 0 || clients.length === 0) {

@@ -1,7 +1,8 @@
 /** What a peer port without certificates still keeps out. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import { createConnection, createServer, type AddressInfo } from 'node:net';
+import { pipeline } from 'node:stream';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { RealClock, realCredentials, systemRandom, WsNetwork } from '../../../base/node';
@@ -64,7 +65,7 @@ t.test("a healing needs root's password, which does not undo a removal (S89)", a
 
 const skip = process.geteuid?.() !== 0 && 'needs root';
 
-t.test('another user cannot get around client certificates (N14)', { skip }, async (t) => {
+t.test('another user cannot use a peer port on loopback (N14)', { skip }, async (t) => {
   const tls = await (await newAuthority(root, 'clients'))('server');
   const askAs = async (uid: number, { address }: { address: string }): Promise<string> => {
     const script = `fetch('http://${address}/version').then((it) => it.text()).then(console.log)`;
@@ -74,7 +75,11 @@ t.test('another user cannot get around client certificates (N14)', { skip }, asy
   const certified = await start(t, 'certified', { listenUrls: ['https://127.0.0.1:0'], tls });
   t.match(await askAs(OTHER_UID, certified), /admits only uid 0.*certificates/);
   t.notMatch(await askAs(0, certified), /admits only/);
-  t.notMatch(await askAs(OTHER_UID, await start(t, 'open', OPEN)), /admits only/);
+  t.match(
+    await askAs(OTHER_UID, await start(t, 'open', OPEN)),
+    /admits only/,
+    'before auth enable',
+  );
 });
 
 t.test("a member sends nothing to another user at a peer's address (N14)", { skip }, async (t) => {
@@ -96,7 +101,14 @@ t.test("a member sends nothing to another user at a peer's address (N14)", { ski
 
 t.test("root's keelson status reaches the member of another user", { skip }, async (t) => {
   const member = await start(t, 'service', OPEN);
-  const address = await relayAsStranger(t, member.address);
+  // The member must see root as its caller, and the command another user as the listener.
+  const port = Number(member.address.split(':')[1]);
+  const asRoot = createServer((near) =>
+    pipeline(near, createConnection(port, '127.0.0.1'), near, () => undefined),
+  );
+  t.teardown(() => void asRoot.close());
+  await once(asRoot.listen(0, '127.0.0.1'), 'listening');
+  const address = await relayAsStranger(t, `:${(asRoot.address() as AddressInfo).port}`);
   const memberId = 'aa'.padStart(16, '0');
   const peer = { listenUrls: [`http://${address}`] };
   writePeerAccess(root, { peer, memberId, members: [{ memberId, name: 'service', address }] });

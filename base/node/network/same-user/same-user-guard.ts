@@ -19,6 +19,8 @@ export interface SameUserOptions {
   readonly remedy: string;
   /** Lets a dial pass if its host has resolved to an address beyond loopback. */
   readonly dialsOtherHosts?: boolean;
+  /** Admits all users on a system that cannot tell them apart, in place of failing. */
+  readonly isOptional?: boolean;
   /** Is told of refused connections. */
   readonly logger?: Pick<Logger, 'warn'> | undefined;
   /** Default: that of this platform. */
@@ -43,6 +45,7 @@ export class SameUserGuard {
   readonly #lookups: OwnerLookups;
   /** The user ID that has passed the table's `requireUsable`. */
   #usableFor: number | undefined;
+  #isOff = false;
   #nextLogMs = -Infinity;
 
   constructor(options: SameUserOptions) {
@@ -55,6 +58,8 @@ export class SameUserGuard {
   /** Fails the start of a listener that would have to refuse everyone. */
   async requireUsable(address: string): Promise<void> {
     await this.#ownUid().catch((cause: unknown) => {
+      this.#isOff = this.#options.isOptional === true;
+      if (this.#isOff) return;
       const why = `Cannot keep other local users from ${address} (${(cause as Error).message})`;
       const options = { cause, details: { address } };
       throw nodeError('NETWORK_ADDRESS_UNUSABLE', `${why}: ${this.#options.remedy}`, options);
@@ -63,6 +68,7 @@ export class SameUserGuard {
 
   /** Screens a server's connections, ahead of the `connection` listeners that it has. */
   guard(server: Server): void {
+    if (this.#isOff) return;
     const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {

@@ -37,11 +37,14 @@ function scripted(...answers: readonly (Answer | (() => Promise<Answer>))[]): So
   };
 }
 
-async function listen(t: Test, table?: SocketTable) {
+async function listen(t: Test, table?: SocketTable, isOptional = false) {
   const seen = { served: 0, warnings: 0 };
   const logger = { warn: () => void (seen.warnings += 1) };
   const network = new WsNetwork({
-    security: { kind: 'plaintext', sameUser: table && { remedy: 'use TLS', logger, table } },
+    security: {
+      kind: 'plaintext',
+      sameUser: table && { remedy: 'use TLS', logger, table, isOptional },
+    },
     web: {
       onHttp2: (socket) => socket.destroy(),
       onRequest: (_request, response) => response.end(String((seen.served += 1))),
@@ -150,6 +153,13 @@ t.test('a listener does not start where users cannot be told apart', async (t) =
     code: 'NETWORK_ADDRESS_UNUSABLE',
     message: /Cannot keep other local users from .*net is missing\): use TLS/,
   });
+});
+
+t.test('an optional guard admits all only where users cannot be told apart', async (t) => {
+  const dialTo = async (table: SocketTable) => dial((await listen(t, table, true)).address);
+  t.equal(await dialTo(new ProcTable(t.testdir())), 'served');
+  t.match(await dialTo(scripted(OTHER_UID)), /admits only/);
+  t.match(await dialTo(scripted(undefined)), /admits only/);
 });
 
 t.test('in a user namespace, the ID of all outsiders is no identity', async (t) => {
