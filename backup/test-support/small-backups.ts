@@ -5,7 +5,7 @@ import { Bench, put } from '../../store/state/test-support';
 export const MEMBER = { memberId: '0000000000000001', name: 'm1', address: 'm1:2380' };
 export const LOG_ID = '00000000000000a1';
 
-/** Writes the backup of a store whose one member has `logId`, after `puts` writes to `keys` keys. */
+/** Backs up a store whose one member has `logId`, after `puts` writes to `keys` keys. */
 export async function writeSnapshot(
   path: string,
   { logId = LOG_ID, puts = 1, keys = 1, write = writeSnapshotFile } = {},

@@ -135,7 +135,8 @@ t.test(
   "with one CA, a client's certificate admits a member only while there are no users",
   async (t) => {
     const issue = await newAuthority(directory, 'one-ca');
-    const [tls, eve] = [await issue('member'), await issue('eve')];
+    const tls = await issue('member');
+  const eve = await issue('eve');
     const listenUrls = ['http://127.0.0.1:0', 'https://127.0.0.1:0'];
     const start = starter(t, 'one-ca', (address) => ({
       client: { listenUrls, tls },

@@ -116,7 +116,8 @@ t.test('another founding is remembered for a watch that continues an earlier rea
   ] as const) {
     const world = new World('founded between list and watch');
     const { simulator } = world;
-    const [{ kv: first }, { kv: second }] = [await world.store(), await world.store()];
+    const { kv: first } = await world.store();
+    const { kv: second } = await world.store();
     const { process } = await world.serve('a', first, { logMarks: marks('a'.repeat(32)) });
     const client = world.client(['a']);
     await put(simulator, client, 'a', 'b', 'c');
