@@ -3,7 +3,7 @@
  * impersonation (K63, K67 to K70).
  */
 import t from 'tap';
-import type { AuthorizationDecision } from './auth';
+import type { AuthorizationDecision, Authorizer } from './auth';
 import {
   ACCOUNTS,
   as,
@@ -332,4 +332,22 @@ t.test('a watch outlasts an outage of its authorizer (K72)', async (t) => {
   decision = { isAllowed: false, reason: '' };
   api.clock.advance(10_000);
   t.ok(await watch.ended());
+});
+
+t.test('an exec over a WebSocket must keep the right to create (K72)', async (t) => {
+  const first = Promise.withResolvers<AuthorizationDecision>();
+  const asked: string[] = [];
+  const authorize: Authorizer['authorize'] = ({ verb, user }) => {
+    const isFirstCreate = user.name === 'jane' && asked.push(verb) === 2;
+    return isFirstCreate ? first.promise : Promise.resolve({ isAllowed: true, reason: '' });
+  };
+  const api = await startTestApi(t, { authorizer: () => ({ authorize }) });
+  const headers = { 'impersonate-user': 'jane' };
+  const exec = api.call('GET', '/api/v1/namespaces/default/pods/p/exec', { headers });
+  await eventually('the session opens', () => Promise.resolve(asked.length === 2));
+  api.clock.advance(10_000);
+  await eventually('it is checked again', () => Promise.resolve(asked.length === 4));
+  t.strictSame(asked, ['get', 'create', 'get', 'create']);
+  first.resolve({ isAllowed: true, reason: '' });
+  await exec;
 });

@@ -124,6 +124,11 @@ t.test('a StorageVersionMigration rewrites every object, or fails', async (t) =>
   await reaches('widgets', 'Failed');
   t.match((await api.get(`${CRDS}/widgets.example.com`)).text, '"storedVersions":["v1","v2"]');
   denied = '';
+  const key = utf8('/registry/example.com/widgets/default/w79');
+  const { value, modRevision } = (await api.kv.get(key)).keyValue!;
+  const managed = /("managedFields".*"example.com\/)v1/;
+  t.match(fromUtf8(value), managed, 'this object gets a manager of a removed version');
+  await api.kv.optimisticPut(key, utf8(fromUtf8(value).replace(managed, '$1v0')), modRevision);
   await api.delete(`${MIGRATIONS}/widgets`);
   await migrate('widgets');
   await reaches('widgets', 'Succeeded');

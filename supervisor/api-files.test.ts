@@ -15,6 +15,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -49,7 +50,11 @@ function reread(clock: ManualClock): Promise<void> {
 }
 
 /** For an encryption that has no storage, and so nothing to search. */
-const NO_STORE = { kv: undefined as never, signal: new AbortController().signal };
+const unanswered = () => Promise.withResolvers<never>().promise;
+const NO_STORE = {
+  kv: { get: unanswered, list: unanswered },
+  signal: new AbortController().signal,
+};
 
 const POLICY = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]';
 
@@ -113,7 +118,9 @@ t.test('lines wait within a bound while the audit log is replaced', async (t) =>
   t.same(outcomes, [false, false, true, true, true, 'dropped']);
   t.equal(readdirSync(directory).length, 2, 'no request has waited for the disk');
   await log.close();
-  await pollUntil(() => readFileSync(auditLogPath, 'latin1').includes('dropped'));
+  // The name is free for a moment during each rotation.
+  const text = () => readFile(auditLogPath, 'latin1').catch(() => '');
+  await pollUntil(async () => (await text()).includes('dropped'));
   t.equal(log.isBehind?.(), false);
 });
 

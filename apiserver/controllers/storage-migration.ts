@@ -79,16 +79,12 @@ async function rewriteAll(
   resource: ResourceDefinition,
 ): Promise<string | undefined> {
   const rewrite = async ({ metadata }: KubernetesObject): Promise<void> => {
-    // With the uid, the apply cannot create an object that has been deleted.
-    const body = {
-      apiVersion: apiVersionOf(resource),
-      kind: resource.kind,
-      metadata: { uid: metadata.uid },
-    };
+    // An apply would fail for ever on an object with a manager of a removed version.
+    const body = { metadata: { uid: metadata.uid } };
     const query = { fieldManager: 'keelson-storage-migration' };
     const path = objectPath(resource, metadata);
     try {
-      await client.send({ method: 'PATCH', patchType: 'apply', path, query, body });
+      await client.send({ method: 'PATCH', patchType: 'merge', path, query, body });
     } catch (error) {
       if ((await client.find(path, UNCONVERTED))?.metadata.uid === metadata.uid) throw error;
     }

@@ -175,6 +175,7 @@ function newContext(
     record: newRequestRecord(),
     user: UNAUTHENTICATED,
     authorize: NOT_AUTHORIZED,
+    furtherVerb: undefined,
     signal: request.signal,
     flow,
     keepSeat: undefined,
@@ -345,6 +346,9 @@ async function authorization(
   annotations['authorization.k8s.io/decision'] = isAllowed ? 'allow' : 'forbid';
   annotations['authorization.k8s.io/reason'] = reason;
   if (!isAllowed) throw failure ? internalError(failure) : refusal(attributes, reason);
-  context.authorize = (verb) => demand(authorizer, { ...attributes, verb });
+  context.authorize = (verb) => {
+    context.furtherVerb = verb;
+    return demand(authorizer, { ...attributes, verb });
+  };
   return next(context);
 }

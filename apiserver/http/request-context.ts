@@ -22,6 +22,8 @@ export interface RequestContext {
   readonly user: UserInfo;
   /** Rejects with 403 unless the user is also allowed this verb on the target. */
   readonly authorize: (verb: string) => Promise<void>;
+  /** The verb that `authorize` was last asked about. A long request must keep that right too. */
+  readonly furtherVerb: string | undefined;
   /** Aborted when the client is gone or the deadline has passed. */
   readonly signal: AbortSignal;
   /** The scheduler flow that the request's work is charged to. */

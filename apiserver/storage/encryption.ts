@@ -78,6 +78,21 @@ export class Encryption {
     return this.#removedForms(resource).some(opens) && !current.some(opens);
   }
 
+  /** @internal The retired keys that no rule has any more, whichever resource they were for. */
+  removedKeys(): readonly StoredForm[] {
+    const current = this.#rules.flatMap(({ forms }) => forms);
+    return this.#retired
+      .flat()
+      .flatMap(({ forms }) => forms)
+      .filter((form) => form.kind !== 'identity' && !current.some((it) => isSameForm(it, form)));
+  }
+
+  /** @internal Whether a value is encrypted with one of {@link removedKeys}. */
+  needsRemovedKey(key: Uint8Array, stored: Uint8Array): boolean {
+    const opens = (form: StoredForm): boolean => this.#openAs(form, key, stored) !== undefined;
+    return isEncrypted(stored) && this.removedKeys().some(opens);
+  }
+
   /** The transformer of a resource's values. It always uses the current rules. */
   transformerOf(resource: GroupResource, prefix?: string): ValueTransformer {
     if (prefix !== undefined) this.#resources.set(prefix, resource);

@@ -7,7 +7,6 @@ import { fromUtf8, keyAfter, prefixRangeEnd, utf8 } from '../../base/encoding/by
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import { isStoreError, type Kv, type ListResult } from '../../store/index';
-import type { GroupResource } from '../machinery/object';
 import type { Encryption } from './encryption';
 import type { EncryptionRule } from './encryption-config';
 
@@ -18,14 +17,18 @@ type Rules = readonly EncryptionRule[];
 
 export interface RetirementContext {
   readonly kv: Pick<Kv, 'get' | 'list'>;
+  /** That of the API server. The default is `/registry`. */
+  readonly keyPrefix?: string | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal: AbortSignal;
 }
 
+type NeedsRetired = (key: Uint8Array, stored: Uint8Array) => boolean;
+
 /** An object that only a removed key or provider can read. */
 interface Holdout {
-  readonly resource: GroupResource;
+  readonly needsRetired: NeedsRetired;
   readonly key: Uint8Array;
 }
 
@@ -50,7 +53,7 @@ export class KeyRetirement {
     this.#retired = [...this.#retired, this.#rules];
     this.#rules = rules;
     encryption.use(rules, this.#retired);
-    if (encryption.endangered().length > 0) {
+    if (this.#endangered().length > 0) {
       encryption.warning = 'searching for objects that need a removed encryption key or provider';
       const isOver = (): boolean => signal.aborted || this.#rules !== rules;
       await this.#untilUnneeded(isOver);
@@ -84,21 +87,36 @@ export class KeyRetirement {
     }
   }
 
-  async #remains({ resource, key }: Holdout): Promise<boolean> {
+  async #remains({ needsRetired, key }: Holdout): Promise<boolean> {
     const { keyValue } = await this.#context.kv.get(key);
-    return keyValue !== undefined && this.#encryption.needsRetired(resource, key, keyValue.value);
+    return keyValue !== undefined && needsRetired(key, keyValue.value);
+  }
+
+  /** The prefixes to search, each with its test of a value. */
+  #endangered(): readonly (readonly [prefix: string, NeedsRetired])[] {
+    const encryption = this.#encryption;
+    const { keyPrefix = '/registry' } = this.#context;
+    const parts = encryption
+      .endangered()
+      .map(([prefix, resource]): [string, NeedsRetired] => [
+        prefix,
+        (key, stored) => encryption.needsRetired(resource, key, stored),
+      ]);
+    // The server never opens the objects of a CRD that serves no version.
+    if (encryption.removedKeys().length > 0) {
+      parts.push([`${keyPrefix}/`, (key, stored) => encryption.needsRemovedKey(key, stored)]);
+    }
+    return parts;
   }
 
   async #search(): Promise<Holdout | undefined> {
     const { kv, signal } = this.#context;
-    for (const [prefix, resource] of this.#encryption.endangered()) {
+    for (const [prefix, needsRetired] of this.#endangered()) {
       const end = prefixRangeEnd(utf8(prefix));
       for (let start: Uint8Array | undefined = utf8(prefix); start !== undefined;) {
         const page: ListResult = await kv.list({ start, end }, { limit: PAGE_SIZE, signal });
-        const found = page.keyValues.find(({ key, value }) =>
-          this.#encryption.needsRetired(resource, key, value),
-        );
-        if (found !== undefined) return { resource, key: Uint8Array.from(found.key) };
+        const found = page.keyValues.find(({ key, value }) => needsRetired(key, value));
+        if (found !== undefined) return { needsRetired, key: Uint8Array.from(found.key) };
         const last = page.keyValues.at(-1);
         start = page.more && last !== undefined ? keyAfter(last.key) : undefined;
       }

@@ -22,8 +22,8 @@ export async function checkUnencrypted(store: VersionedStore): Promise<void> {
   throw new CommandError(
     `This cluster encrypts ${fromUtf8(keyValue.value)}, which would now be stored in plain text. ` +
       'Pass its --encryption-provider-config. To turn encryption off, first run once with ' +
-      '"identity" as the first provider, and rewrite the objects. If the keys are lost, run ' +
-      'keelson up, serve or apiserver with --allow-undecodable.',
+      '"identity" as the first provider, and rewrite the objects. If the keys are lost, add ' +
+      '--allow-undecodable to that run, and delete the objects that it cannot read.',
   );
 }
 

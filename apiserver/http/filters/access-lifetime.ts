@@ -80,7 +80,9 @@ async function isRevoked(
 ): Promise<boolean> {
   const wanted = impersonationOf(context.request.headers, caller);
   const { user, demands } = typeof wanted === 'object' ? wanted : { user: caller, demands: [] };
-  for (const attributes of [...demands, { ...authorizationAttributes(context), user }]) {
+  const own = { ...authorizationAttributes(context), user };
+  const further = context.furtherVerb === undefined ? [] : [{ ...own, verb: context.furtherVerb }];
+  for (const attributes of [...demands, own, ...further]) {
     const { isAllowed, failure } = await authorizer.authorize(attributes);
     if (!isAllowed && failure === undefined) return true;
   }
