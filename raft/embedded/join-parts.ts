@@ -115,6 +115,7 @@ export function joinParts(
     table: () => machine.table,
     // A leader whose state is disputed must not choose the voters that decide the dispute.
     confirm: () => read(() => undefined),
+    recordLogOf: (id) => peers.recordLogOf(id),
     attemptMs: 2 * electionTimeoutMs,
     send: (data, to) => transport.sendApplication(data, to),
     onFailure: endings.onFailure,

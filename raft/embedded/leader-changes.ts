@@ -42,6 +42,8 @@ export interface LeaderParts {
   readonly table: () => MemberTable;
   /** Resolves when the table is current. */
   readonly confirm: () => Promise<unknown>;
+  /** See `MemberPeers.recordLogOf`. */
+  readonly recordLogOf: (memberId: string) => Promise<boolean>;
   readonly agreement: Agreement;
   readonly clock: Clock;
   /** How long to wait for the leader's response before asking again. */
@@ -68,7 +70,8 @@ export async function changeAtLeader(parts: LeaderParts, request: MemberRequest)
   } else if (request.kind === 'remove') {
     await propose(node, 'remove', memberId, []);
   } else {
-    if (!(await reachesOwnState(parts, memberId))) throw notCaughtUp(name);
+    const isReady = (await reachesOwnState(parts, memberId)) && (await parts.recordLogOf(memberId));
+    if (!isReady) throw notCaughtUp(name);
     await propose(node, 'addVoter', memberId, []).catch((error: unknown) => {
       const isBehind =
         hasCode(error, 'RAFT_CONF_CHANGE_REFUSED') && error.details['reason'] === 'notCaughtUp';

@@ -5,6 +5,7 @@
 import { NO_ID } from '../../base/encoding/hex-id';
 import { KeelsonError } from '../../base/error';
 import type { MemberId } from '../core';
+import { raftError } from '../errors';
 import type { PeerOptions, Transport } from '../transport';
 import { afterContact, type MemberTable, type PeerAddress } from './member-table';
 import type { Proposer } from './proposer';
@@ -69,12 +70,16 @@ export class MemberPeers {
     this.#stopListening = options.proposer.onLeadershipChange(() => this.#record());
   }
 
-  /** Updates the peers if the table has changed. */
+  /** Updates the peers if the table has changed. Throws if it has learnt of another own log. */
   update(): void {
-    const { table, seeds, transport, onChange } = this.#options;
+    const { memberId, own, table, seeds, transport, onChange } = this.#options;
     const before = this.#table;
     this.#table = table();
     if (this.#table === before) return;
+    // A leader may send the record before it applies that, and rejects this member. Its promotion
+    // follows, and it would then count its own vote (R66).
+    const isNews = logIn(before, memberId) === undefined;
+    if (isNews && (logIn(this.#table, memberId) ?? own.logId) !== own.logId) throw otherLogError();
     // A member that applies its own removal does not stop yet. It may be the only one that knows
     // the removal is committed, and the others may need its messages or its vote to learn that
     // (R54). It stops when one of them has, and dismisses it.
@@ -87,6 +92,20 @@ export class MemberPeers {
   contact(memberId: string, logId: string, incarnation: number): void {
     this.#seen.set(memberId, { logId, incarnation });
     this.#record();
+  }
+
+  /**
+   * On the leader, resolves with whether the table has the member's log. That must precede its
+   * promotion, so that all who count the member reject it if it returns without the log (R66).
+   */
+  async recordLogOf(memberId: string): Promise<boolean> {
+    const { table, submit } = this.#options;
+    const isRecorded = (): boolean => logIn(table(), memberId) !== undefined;
+    const seen = this.#seen.get(memberId);
+    if (seen !== undefined && !isRecorded()) {
+      await submit({ kind: 'logId', memberId, logId: seen.logId, incarnation: seen.incarnation });
+    }
+    return isRecorded();
   }
 
   stop(): void {
@@ -115,4 +134,17 @@ export class MemberPeers {
       return;
     }
   }
+}
+
+function logIn({ members }: MemberTable, memberId: string): string | undefined {
+  const logId = members.get(memberId)?.logId;
+  return logId === NO_ID ? undefined : logId;
+}
+
+function otherLogError(): Error {
+  return raftError(
+    'RAFT_DIRECTORY_UNUSABLE',
+    'This member has run on another directory, and may have voted there. Put that directory ' +
+      'back, or remove the member and add a new one',
+  );
 }

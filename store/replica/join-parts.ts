@@ -236,6 +236,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
         peerUrlsOf: options.peerUrlsOf,
         catchUp: () => assembled.store.currentRevision(),
         submit,
+        recordLogOf: (id) => memberPeers.recordLogOf(id),
         transfer: () => transferLeadership(node, undefined),
         withdrawals,
         isConnected: (id) => transport.peers().some((peer) => peer.id === id && peer.isConnected),
@@ -258,7 +259,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   });
 
   const onChange = (clientUrls.onChange = (): void => void server.tellMembers().catch(fail));
-  const memberPeers = new MemberPeers({
+  const memberPeers: MemberPeers = new MemberPeers({
     memberId,
     table: () => state.current.members(),
     get seeds() {

@@ -50,3 +50,27 @@ t.test('a new leader keeps the record of a running member that removes itself (S
   for (const name of ['b', 'c']) await leader.memberRemove(name, [name]);
   t.same(cancelled, ['c']);
 });
+
+t.test('a learner is promoted only after the record of its log (R66)', async (t) => {
+  const steps: string[] = [];
+  const leader = new ReplicaMembership({
+    raft: { status: () => ({ progress: [] }), proposeConfChange: () => steps.push('promote') },
+    memberId: '000000000000000a',
+    proposer: { leadership: () => ({ isLeader: true }) },
+    table: () => initialMemberTable([{ memberId: 'b', name: 'b', address: '' }]),
+    clientUrlsOf: () => [],
+    announcedNameOf: () => undefined,
+    configuration: () => ({ voters: [], votersOutgoing: [] }),
+    isStrictReconfigOn: true,
+    recordLogOf: async () => {
+      await new Promise(setImmediate);
+      return steps.push('record') > 1;
+    },
+  } as unknown as ReplicaMembershipOptions);
+  await t.rejects(leader.memberPromote('b'), {
+    code: 'STORE_MEMBER_REFUSED',
+    message: /Cannot promote b/,
+  });
+  await leader.memberPromote('b');
+  t.same(steps, ['record', 'record', 'promote']);
+});

@@ -45,6 +45,8 @@ export interface ReplicaMembershipOptions {
   /** Resolves when this member has applied all that is committed. */
   readonly catchUp: () => Promise<unknown>;
   readonly submit: (body: CommandBody) => Promise<CommandResult>;
+  /** See `MemberPeers.recordLogOf`. */
+  readonly recordLogOf: (memberId: string) => Promise<boolean>;
   /** Transfers leadership to the member that Raft chooses. */
   readonly transfer: () => Promise<TransferResult>;
   /** Absent unless the members know each other by their certificates, or heal themselves. */
@@ -80,8 +82,11 @@ export class ReplicaMembership implements Membership {
   }
 
   async memberPromote(memberId: string): Promise<MemberList> {
-    if (this.#isNeeded({ kind: 'promote', memberId })) {
+    const isNeeded = (): boolean => this.#isNeeded({ kind: 'promote', memberId });
+    const hasLog = isNeeded() && (await this.#options.recordLogOf(memberId));
+    if (isNeeded()) {
       const wanted: WantedChange = { verb: 'promote', member: this.#named(memberId) };
+      if (!hasLog) throw this.#refusal('notCaughtUp', wanted);
       if (!this.#options.isStrictReconfigOn) this.#requireCaughtUp(wanted);
       await this.#change('addVoter', wanted, []);
     }
@@ -236,11 +241,16 @@ export class ReplicaMembership implements Membership {
    * quorum (R58). etcd rejects that whatever `--strict-reconfig-check` says.
    */
   #requireCaughtUp(wanted: WantedChange): void {
-    const { learnerReadyPercent, maxLearners } = this.#options;
+    const { learnerReadyPercent } = this.#options;
     const list = this.#list();
     const learner = list.members.find(({ memberId }) => memberId === wanted.member.memberId);
     if ((learner?.matchIndex ?? 0) * 100 >= list.lastIndex * learnerReadyPercent) return;
-    throw refusalError('notCaughtUp', wanted, { list, learnerReadyPercent, maxLearners });
+    throw this.#refusal('notCaughtUp', wanted);
+  }
+
+  #refusal(reason: ConfChangeRefusal, wanted: WantedChange): Error {
+    const { learnerReadyPercent, maxLearners } = this.#options;
+    return refusalError(reason, wanted, { list: this.#list(), learnerReadyPercent, maxLearners });
   }
 
   #named(memberId: string): WantedChange['member'] {
@@ -267,7 +277,7 @@ export class ReplicaMembership implements Membership {
     wanted: WantedChange,
     members: readonly MemberAddress[],
   ): Promise<void> {
-    const { raft, memberId: ownId, learnerReadyPercent, maxLearners } = this.#options;
+    const { raft, memberId: ownId } = this.#options;
     const requestId = { memberId: ownId, incarnation: 0, counter: 0 };
     const offered = members.map(({ memberId, name, address }) => ({ memberId, name, address }));
     const encoded = encodeCommand({ kind: 'memberChange', members: offered, requestId });
@@ -283,8 +293,7 @@ export class ReplicaMembership implements Membership {
       if (!isRaftError(error)) throw error;
       const { reason } = error.details;
       if (typeof reason !== 'string') throw toStoreError(error);
-      const context = { list: this.#list(), learnerReadyPercent, maxLearners };
-      throw refusalError(reason as ConfChangeRefusal, wanted, context);
+      throw this.#refusal(reason as ConfChangeRefusal, wanted);
     }
   }
 }
