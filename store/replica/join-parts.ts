@@ -1,7 +1,7 @@
 /** The parts of a replica, joined around its opened log and state. */
 import { nullLogger } from '../../base/ports/logger';
 import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId } from '../../raft';
-import { MemberPeers, peersOf } from '../../raft/service';
+import { MemberPeers, peersOf, writePeerRuns } from '../../raft/service';
 import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import { isMeantToVote } from '../member-id';
@@ -23,7 +23,6 @@ import { FoundingCheck } from './membership/founding-check';
 import { keysIn, sendKeys } from './membership/key-relay';
 import { knownMembers } from './membership/known-members';
 import { MemberAdmission } from './membership/peer-admission';
-import { writePeerRuns } from './membership/peer-runs-file';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { Opened, Parts } from './parts';
 import { QUOTA_BYTES, type ReplicaOptions } from './replica-options';

@@ -17,7 +17,7 @@ import {
   type SnapshotMeta,
   type Wal,
 } from '../../raft';
-import { peersOf } from '../../raft/service';
+import { peersOf, readPeerRuns } from '../../raft/service';
 import { isRejection, requireNotRejected, saveRejection } from '../../raft/service/rejected-file';
 import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
@@ -31,7 +31,7 @@ import type { Parts } from './parts';
 import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
-import { readPeerRuns, rejectOldCopy } from './membership/peer-runs-file';
+import { rejectOldCopy } from './membership/reject-old-copy';
 import { openFirstStart, type FirstStartFiles } from './first-start/first-start-files';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
