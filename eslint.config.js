@@ -265,7 +265,11 @@ module.exports = tseslint.config(
   },
   {
     // Wiring only constructs parts and connects them, and reads best in one piece.
-    files: ['store/replica/{join-parts,assemble-store}.ts', 'runtime/replica/start-replica.ts'],
+    files: [
+      'raft/embedded/join-parts.ts',
+      'store/replica/{join-parts,assemble-store}.ts',
+      'runtime/replica/start-replica.ts',
+    ],
     rules: { 'max-lines': 'off', 'max-lines-per-function': 'off' },
   },
   {

@@ -244,6 +244,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
       await this.#listener?.close();
       await this.#founding;
       await machine.snapshots.close();
+      await this.#parts.savePeerRuns();
     }
   }
 

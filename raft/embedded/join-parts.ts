@@ -14,6 +14,7 @@ import {
   MemberPeers,
   peersOf,
   ProposalTracker,
+  writePeerRuns,
   type CreateError,
   type FailureKind,
   type Proposer,
@@ -44,6 +45,8 @@ export interface Parts extends StateParts {
   readonly changes: MemberChanges;
   readonly peers: MemberPeers;
   readonly founding: FoundingGate;
+  /** Call it once the node has closed. */
+  readonly savePeerRuns: () => Promise<void>;
   /** Calls `query` on a state that is current, and that a majority has. */
   readonly read: <Value>(query: () => Value) => Promise<Value>;
 }
@@ -60,7 +63,7 @@ export function joinParts(
   opened: OpenDirectory,
   endings: Endings,
 ): Parts {
-  const { clock, settings, requestTimeoutMs: deadlineMs } = options;
+  const { clock, logger, settings, requestTimeoutMs: deadlineMs } = options;
   const { identity } = opened.wal;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
   const explain = (message: string): string =>
@@ -83,10 +86,16 @@ export function joinParts(
     table: () => machine.table,
     term: () => node.leadership().term,
   });
+  const { wal, peerRuns: remembered = [] } = opened;
+  const runs = new PeerRuns({ log: wal.log, clock, logger, remembered });
+  const savePeerRuns = (): Promise<void> => {
+    const kept = runs.records().filter(({ memberId }) => !machine.table.removed.has(memberId));
+    return writePeerRuns(options, kept);
+  };
   const transport = createTransport(
     options,
     opened,
-    { machine, founding },
+    { machine, founding, runs },
     {
       onDismissed: endings.onDismissed,
       onApplication: (from, data) => route({ ...state, changes, founding }, from, data),
@@ -120,7 +129,18 @@ export function joinParts(
     send: (data, to) => transport.sendApplication(data, to),
     onFailure: endings.onFailure,
   });
-  return { ...state, node, transport, proposals, reads, changes, peers, founding, read };
+  return {
+    ...state,
+    node,
+    transport,
+    proposals,
+    reads,
+    changes,
+    peers,
+    founding,
+    read,
+    savePeerRuns,
+  };
 }
 
 /** Dispatches a peer's message. A malformed one is dropped (R93), and its sender times out. */
@@ -173,7 +193,7 @@ function createPeers(
 function createTransport(
   options: EmbeddedOptions,
   { wal }: OpenDirectory,
-  { machine, founding }: Pick<Parts, 'machine' | 'founding'>,
+  { machine, founding, runs }: Pick<Parts, 'machine' | 'founding'> & { readonly runs: PeerRuns },
   listeners: Pick<Endings, 'onDismissed'> & {
     readonly onApplication: (from: MemberId, data: Uint8Array) => void;
   },
@@ -186,7 +206,7 @@ function createTransport(
     listenAddress: undefined,
     address: options.members.get(options.name) ?? '',
     identity: wal.identity,
-    runs: new PeerRuns({ log: wal.log, clock, logger }),
+    runs,
     peers: withConfiguredAddresses(options, peersOf(machine.table, configuredMembers(options))),
     isRemovedMember: (id) => machine.table.removed.has(id),
     // One that also names a present member is shared, and a new member may have it too.

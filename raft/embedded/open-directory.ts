@@ -10,7 +10,8 @@ import { areLogMarks, type LogMarks } from '../../base/log-marks';
 import type { Disk } from '../../base/ports/disk';
 import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
-import type { PeerAddress } from '../service';
+import { readPeerRuns, type PeerAddress } from '../service';
+import type { PeerRun } from '../transport/peer-runs';
 import { openWal, readLogExtent, type Wal } from '../wal';
 import { openOrHealWal } from '../wal/heal';
 import { foundingTable } from './member-table';
@@ -27,7 +28,8 @@ import { encodeState } from './state-codec';
 export const WAL_DIRECTORY = 'wal';
 /** The marks of the founders' logs, one on each line. */
 const AGREED_LOGS_FILE = 'founders';
-const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp)$/;
+/** A first start that is undone may leave `peer-runs.json`. */
+const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp|peer-runs\.json)$/;
 
 /** What to do about a cluster that will never have a quorum again. */
 export const LOST_MAJORITY_REMEDY =
@@ -44,6 +46,8 @@ export interface OpenDirectory {
   readonly snapshot: StoredSnapshot;
   /** The logs with which this member has founded the cluster, if it has. */
   readonly agreedLogs?: LogMarks | undefined;
+  /** How far it had seen its peers' logs at its last stop (R71). */
+  readonly peerRuns?: readonly PeerRun[];
 }
 
 /** The members that the options name. */
@@ -66,7 +70,8 @@ export async function openDirectory(options: EmbeddedOptions): Promise<OpenDirec
     throw unusable(options, `it belongs to the member "${snapshot.name}"`);
   }
   const agreedLogs = await readAgreedLogs(options.disk);
-  return { wal: await openLog(options, snapshot), snapshot, agreedLogs };
+  const peerRuns = await readPeerRuns(options);
+  return { wal: await openLog(options, snapshot), snapshot, agreedLogs, peerRuns };
 }
 
 /** Must finish before the member votes (S68). */

@@ -85,6 +85,14 @@ t.test('R74 a member that stops right after a write knows it to be committed', a
   await expectStop(cluster, /only one of them has committed entry/, t);
 });
 
+t.test('R71 a member that was stopped still rejects the old copy', async (t) => {
+  const cluster = await withOldCopy('remembered', { isStopped: true });
+  for (const name of ['a', 'b']) await cluster.start(name);
+  await t.rejects(cluster.run(cluster.at('b').propose('other')), { message: /but had reached/ });
+  await cluster.start('c');
+  t.same(await cluster.items('a'), ['first', 'second', 'acknowledged']);
+});
+
 t.test('R73 the proof outlasts snapshots, restarts and further elections', async (t) => {
   const cluster = await withOldCopy('long ago');
   for (let round = 0; round < 4; round++) {

@@ -11,6 +11,6 @@ export { logMark, type MemberLog } from './log-mark';
 export { MemberPeers, peersOf, type LogIdRecord } from './member-peers';
 export { judgeChange, type ChangeVerdict, type MemberChange } from './member-rules';
 export * from './member-table';
-export { PEER_RUNS_FILE, readPeerRuns, writePeerRuns } from './peer-runs-file';
+export { readPeerRuns, writePeerRuns } from './peer-runs-file';
 export { ProposalTracker, type ProposalTrackerOptions } from './proposal-tracker';
 export type { LeaderLog, Leadership, LeaseUse, Proposer } from './proposer';

@@ -9,8 +9,7 @@ import type { Disk } from '../../base/ports/disk';
 import type { Logger } from '../../base/ports/logger';
 import type { PeerRun } from '../transport/peer-runs';
 
-/** Relative to the member's directory. */
-export const PEER_RUNS_FILE = 'peer-runs.json';
+const FILE = 'peer-runs.json';
 const RECORD =
   /\{"memberId":"(\w+)","logId":"(\w+)","run":"([\d/]+)","term":(\d+),"index":(\d+)\}/g;
 
@@ -25,7 +24,7 @@ export async function readPeerRuns({
 }: {
   readonly disk: Pick<Disk, 'readFile'>;
 }): Promise<readonly PeerRun[]> {
-  const text = fromUtf8((await disk.readFile(PEER_RUNS_FILE)) ?? new Uint8Array());
+  const text = fromUtf8((await disk.readFile(FILE)) ?? new Uint8Array());
   return [...text.matchAll(RECORD)].map(([, memberId = '', logId = '', run = '', term, index]) => ({
     memberId,
     logId,
@@ -43,8 +42,6 @@ export async function writePeerRuns(
   if (peers.length === 0) return;
   const text = JSON.stringify(peers, ['memberId', 'logId', 'run', 'term', 'index']);
   await disk
-    .replaceFile(PEER_RUNS_FILE, utf8(`${text}\n`))
-    .catch((error: unknown) =>
-      logger?.warn(`failed to write ${PEER_RUNS_FILE}`, { error: String(error) }),
-    );
+    .replaceFile(FILE, utf8(`${text}\n`))
+    .catch((error: unknown) => logger?.warn(`failed to write ${FILE}`, { error: String(error) }));
 }
