@@ -89,6 +89,19 @@ t.test('a second restore repeats no revision, even for calls that await the lead
   t.strictSame(cluster.failures, []);
 });
 
+t.test('a serializable read waits for the raise, and fails without a quorum', async (t) => {
+  const { cluster, simulator, members, restore, nowUs } = await setUp('serializable');
+  const [a, b] = members;
+  const read = () => simulator.runUntilSettled(a.replica!.kv.list(ALL, { serializable: true }));
+  await restore();
+  const startUs = nowUs();
+  await cluster.start(a);
+  await t.rejects(read(), { code: 'RAFT_NO_LEADER' });
+  cluster.kill(a);
+  for (const member of [a, b]) await cluster.start(member);
+  t.ok((await read()).revision >= startUs);
+});
+
 t.test('members agree on one raise, whenever their power fails', async (t) => {
   const { cluster, simulator, members, put, restore, nowUs, revisions } = await setUp('crashes');
   for (let afterMs = 0; afterMs < 18; afterMs += 3) {

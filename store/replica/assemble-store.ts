@@ -72,6 +72,8 @@ export interface AssemblyOptions {
   readonly limits?: Partial<RequestLimits> | undefined;
   /** Where the log ended at the start; absent without a log. */
   readonly logEnd?: LogPosition;
+  /** The revision of a restored state that its first leader has yet to raise (S97). */
+  readonly provisional?: number | undefined;
   /** Keeps the log after an index until it is cancelled; absent without a log. */
   readonly holdLog?: (index: number) => Cancel;
   /** A summary of the log; absent without one. */
@@ -159,6 +161,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     clock,
     state.current.applied(),
     options.logEnd ?? state.current.applied(),
+    () => options.provisional !== undefined && state.current.revision() <= options.provisional,
   );
   const feed = new WatchFeed({
     state: following(state),
@@ -267,7 +270,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     },
     onApplied: (index) => {
       isApplying = false;
-      if (restart.pending !== undefined) restart.applied(state.current.applied());
+      if (restart.isBehind) restart.applied(state.current.applied());
       reads.applied(index);
       scheduler.wake();
       options.onApplied?.();
@@ -325,7 +328,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       proposals.stop();
       reads.stop();
       leaderRounds.stop();
-      restart.end();
+      restart.endWait();
       feed.stop();
       turns.claims.stop();
       readings.stop();

@@ -177,6 +177,21 @@ t.test('a killed member serves no serializable read that is older than before', 
   t.equal((await run(kv.get(KEY, { serializable: true }))).revision, revision);
 });
 
+t.test('without a quorum, a killed member rejects such reads', async (t) => {
+  const { cluster, leader, follower, run } = await setUp(t, 'restart alone');
+  const { revision } = await run(follower.replica!.kv.txn(INCREMENT));
+  for (const member of cluster.members) cluster.kill(member);
+  await cluster.start(follower);
+  const read = () => run(follower.replica!.kv.get(KEY, { serializable: true }));
+  for (const when of ['during the wait', 'after it']) {
+    await t.rejects(read(), { code: 'RAFT_NO_LEADER', message: /has not caught up/ }, when);
+  }
+  await cluster.start(leader);
+  await run(cluster.client().kv.get(KEY));
+  await run(follower.replica!.kv.currentRevision());
+  t.equal((await read()).revision, revision);
+});
+
 t.test('a slow leader causes one extra connection and no repeats (S58)', async (t) => {
   const { cluster, leader, followers, version } = await setUp(t, 'slow');
   const { kv, dials } = clientOf(cluster, leader);

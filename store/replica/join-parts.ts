@@ -207,6 +207,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     leaseClock: options.leaseClock,
     leaseJournal: options.leaseJournal,
     logEnd: { index: wal.log.lastIndex(), term: lastTerm() },
+    provisional,
     holdLog: (index) => node.holdLog(index),
     history: () => encodeHistory(node.guard.own()),
     hasUnsettledLog: watchUnsettledLog(node, lastTerm),

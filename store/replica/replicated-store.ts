@@ -327,8 +327,7 @@ export class ReplicatedStore implements ServedStore {
     read: (state: ServedState['current']) => Promise<T>,
   ): Promise<T> {
     const { state, restart, reads } = this.#options;
-    if (serializable === true && restart.pending !== undefined)
-      await abortable(restart.pending, signal);
+    if (serializable === true && restart.isBehind) await abortable(restart.caughtUp(), signal);
     if (serializable !== true && hasAlarm(state.current.alarms(), 'corrupt'))
       throw disagreement('read');
     for (;;) {

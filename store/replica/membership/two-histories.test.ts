@@ -33,8 +33,15 @@ async function withTwoHistories(seed: string) {
   await cluster.leader();
   const operator = simulator.process('operator');
   const forgive = (member: SimMember) => run(member.disk.of(operator).remove('rejected'));
-  const has = async ({ replica }: SimMember, key: string): Promise<boolean> =>
-    (await run(replica!.kv.get(utf8(key), { serializable: true }))).keyValue !== undefined;
+  // Without a quorum, a member that was killed may reject reads.
+  const has = async ({ replica }: SimMember, key: string): Promise<boolean> => {
+    await simulator.runFor(2_000);
+    const request = { serializable: true, withSessions: true };
+    const reading = await run(replica!.kv.openSnapshot(request));
+    const pieces: Buffer[] = [];
+    for (let piece; (piece = await run(reading.next()));) pieces.push(Buffer.from(piece));
+    return Buffer.concat(pieces).includes(key);
+  };
   return { cluster, survivor, copied, lagging, commonFiles, run, forgive, has };
 }
 

@@ -2,10 +2,12 @@
  * Holds back serializable reads while a restarted member applies its log again. A crash loses the
  * last applied batches (S8), and clients may already have read them from this member.
  *
- * Without a quorum the member never learns that those entries are committed. Serializable reads
- * exist for that situation, so the wait is bounded.
+ * Without a quorum the member never learns that those entries are committed. So the wait is
+ * bounded, and reads are then rejected. A restored member is behind too, until its revision is
+ * raised (S97).
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
+import { storeError } from '../../errors';
 
 const WAIT_MS_MAX = 2_000;
 
@@ -17,28 +19,54 @@ export interface LogPosition {
 /** The time from a start until the state includes the log as it was then. */
 export class RestartCatchUp {
   readonly #logEnd: LogPosition;
+  readonly #isProvisional: () => boolean;
+  #isBehind: boolean;
   #pending: PromiseWithResolvers<void> | undefined;
   #cancel: Cancel | undefined;
 
-  constructor(clock: Clock, applied: LogPosition, logEnd: LogPosition) {
+  constructor(
+    clock: Clock,
+    applied: LogPosition,
+    logEnd: LogPosition,
+    isProvisional: () => boolean,
+  ) {
     this.#logEnd = logEnd;
-    if (applied.index >= logEnd.index) return;
+    this.#isProvisional = isProvisional;
+    this.#isBehind = applied.index < logEnd.index || isProvisional();
+    if (!this.#isBehind) return;
     this.#pending = Promise.withResolvers();
-    this.#cancel = clock.after(WAIT_MS_MAX, () => this.end());
+    this.#cancel = clock.after(WAIT_MS_MAX, () => this.endWait());
   }
 
-  /** Resolves when reads may proceed; undefined once they may. */
+  /** Whether the state may be older than what clients have read. */
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  /** Resolves when the wait ends; undefined once it has. */
   get pending(): Promise<void> | undefined {
     return this.#pending?.promise;
   }
 
-  /** The state has advanced. An entry of a later term proves that the rest was never committed. */
-  applied({ index, term }: LogPosition): void {
-    if (index >= this.#logEnd.index || term > this.#logEnd.term) this.end();
+  /** Resolves when reads may proceed, and rejects if the wait ends before that. */
+  async caughtUp(): Promise<void> {
+    await this.pending;
+    if (!this.#isBehind) return;
+    throw storeError(
+      'RAFT_NO_LEADER',
+      'Read rejected: since its start, the member has not caught up with what it may have served ' +
+        'before. Start its peers, or stop it and run keelson snapshot salvage',
+    );
   }
 
-  /** Lets reads proceed. */
-  end(): void {
+  /** The state has advanced. An entry of a later term proves that the rest was never committed. */
+  applied({ index, term }: LogPosition): void {
+    if (!this.#isBehind || this.#isProvisional()) return;
+    this.#isBehind = index < this.#logEnd.index && term <= this.#logEnd.term;
+    if (!this.#isBehind) this.endWait();
+  }
+
+  endWait(): void {
     this.#cancel?.();
     this.#pending?.resolve();
     this.#pending = undefined;
