@@ -59,7 +59,6 @@ export class ProgramMachine implements StateMachine {
   readonly #owner: MachineOwner;
   #applied: SnapshotMeta;
   #table: FoundedTable;
-  #hasWarnedOfLoss = false;
 
   /** Restores the program's state from `snapshot`. */
   constructor(options: EmbeddedOptions, snapshot: StoredSnapshot, owner: MachineOwner) {
@@ -220,15 +219,9 @@ export class ProgramMachine implements StateMachine {
       isInstalled: false,
       table: storeTable(this.#table),
       outcomes: lastOutcomes(this.#owner.agreement.outcomes, kept),
-      state: encodeState(machine.snapshot(), this.#warnOfLoss),
+      state: encodeState(machine.snapshot()),
     };
   }
-
-  readonly #warnOfLoss = (reason: string): void => {
-    if (this.#hasWarnedOfLoss) return;
-    this.#hasWarnedOfLoss = true;
-    this.#options.logger.warn('a snapshot keeps only the JSON values of the state', { reason });
-  };
 }
 
 function applyFailed(cause: unknown): RaftError {

@@ -133,17 +133,14 @@ t.test('format 2 is written only while it is needed, and reaches a new member', 
   t.strictSame(await save(), [1, 'KRS1']);
 });
 
-t.test('a state with a getter is saved as its JSON, with one warning', async (t) => {
-  const restored: unknown[] = [];
-  const warnings: unknown[] = [];
-  const logger = { ...nullLogger, warn: (_: string, fields?: object) => warnings.push(fields) };
-  const snapshot = () => Object.defineProperty({}, 'size', { get: () => 0, enumerable: true });
-  const machine = { snapshot, restore: (state: unknown) => restored.push(state) };
-  const cluster = await Cluster.start('getter', { a: { machine, logger } });
+t.test('a state that gets a getter fails its snapshots, and the log is kept', async (t) => {
+  const state = {};
+  const cluster = await Cluster.start('getter', {
+    a: { machine: { snapshot: () => state, restore: () => undefined } },
+  });
+  Object.defineProperty(state, 'size', { get: () => 0, enumerable: true });
   await cluster.fill(25);
-  t.ok(cluster.at('a').status().snapshotIndex >= 20);
-  t.strictSame([restored, warnings.length], [[{ size: 0 }], 1]);
-  t.match(warnings[0], { reason: /\.size is a getter/ });
+  t.match(cluster.at('a').status(), { snapshotIndex: 0, snapshotError: /\.size is a getter/ });
 });
 
 for (const ending of ['space', 'stop']) {

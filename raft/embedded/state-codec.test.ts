@@ -159,9 +159,9 @@ t.test('any graph of plain data is restored exactly (R49)', (t) => {
   t.end();
 });
 
-t.test('a value that cannot be exact fails or is reported wherever it is, and is named', (t) => {
+t.test('a value that cannot be exact fails wherever it is, and is named', (t) => {
   for (const [value, message] of INEXACT) {
-    t.throws(() => encodeState({ at: [value], notJson: NaN }), { name: 'TypeError', message });
+    t.throws(() => encodeState({ at: [value] }), { name: 'TypeError', message });
   }
   t.throws(() => encodeState({ at: [new Account()] }), /snapshot\(\)\.at\[0\] is an instance/);
   const wrappers = fc.array(
@@ -176,9 +176,8 @@ t.test('a value that cannot be exact fails or is reported wherever it is, and is
   const property = fc.property(graph, fc.nat(INEXACT.length - 1), wrappers, (rest, at, wraps) => {
     const value = wraps.reduce((inner, wrap) => wrap(inner), INEXACT[at]![0]);
     try {
-      let isReported = false;
-      encodeState([rest, value], () => (isReported = true));
-      return isReported;
+      encodeState([rest, value]);
+      return false;
     } catch (error) {
       return error instanceof TypeError;
     }
@@ -204,7 +203,7 @@ t.test('a state that is too deep to be read again is not written', (t) => {
   t.end();
 });
 
-t.test('a state that is otherwise JSON is saved as JSON sees it, and the loss is reported', (t) => {
+t.test('a state that is otherwise JSON fails too', (t) => {
   const deep = Array.from({ length: 1_001 }).reduce((next) => ({ next }), { gone: undefined });
   const states = [
     withProperty({}, { get: () => 1, enumerable: true }),
@@ -213,11 +212,7 @@ t.test('a state that is otherwise JSON is saved as JSON sees it, and the loss is
     new Proxy({ list: [1] }, {}),
     deep,
   ];
-  for (const state of states) {
-    const reasons: string[] = [];
-    const bytes = encodeState(state, (reason) => reasons.push(reason));
-    t.strictSame([bytes, reasons.length], [encodeValue(state, 'state'), 1]);
-  }
+  for (const state of states) t.throws(() => encodeState(state), /cannot be restored exactly/);
   t.end();
 });
 
@@ -225,7 +220,7 @@ t.test('a shared reference is never lost', (t) => {
   const constant = Object.freeze({});
   const job = Object.freeze({ steps: [] });
   const state = { constants: [constant, constant], byId: { job }, queue: [job] };
-  t.equal(observe(roundTrip(new Proxy(state, {}))), observe(state));
+  t.equal(observe(roundTrip(state)), observe(state));
   t.end();
 });
 

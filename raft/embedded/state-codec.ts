@@ -9,9 +9,8 @@ import { DefaultDeserializer, serialize } from 'node:v8';
 import { concatBytes } from '../../base/encoding/bytes';
 import { describeThrown } from '../../base/thrown';
 import { raftError } from '../errors';
-import { hasSharing, plainCopy } from './json-like';
 import { surveyState } from './state-survey';
-import { decodeValue, encodeJson, encodeValue, isJsonLike } from './value-codec';
+import { decodeValue, encodeJson, encodeValue } from './value-codec';
 
 const V8_TAG = 2;
 /** V8's header is 0xff and the version. */
@@ -20,26 +19,10 @@ const V8_VERSION_AT = 1;
 /** The format of an encoded state. */
 export type StateFormat = 1 | 2;
 
-/**
- * Throws a `TypeError` that names the first part which would not be restored.
- *
- * A state that is JSON but for proxies, getters or hidden properties is saved as JSON sees it, as
- * reactive libraries make such states. `onLoss` is then told why. A shared reference is never lost.
- */
-export function encodeState(state: unknown, onLoss?: (reason: string) => void): Uint8Array {
+/** Throws a `TypeError` that names the first part which would not be restored. */
+export function encodeState(state: unknown): Uint8Array {
   // An undefined state is a missing `return`, which would lose everything at the next start.
   if (state === undefined || types.isUint8Array(state)) return encodeValue(state, 'snapshot()');
-  try {
-    return encodeExactly(state);
-  } catch (error) {
-    if (!isJsonLike(state)) throw error;
-    const bytes = hasSharing(state) ? encodeExactly(plainCopy(state)) : encodeJson(state);
-    onLoss?.(describeThrown(error));
-    return bytes;
-  }
-}
-
-function encodeExactly(state: unknown): Uint8Array {
   const { beyondJson, bare } = surveyState(state);
   if (beyondJson === undefined) return encodeJson(state);
   return concatBytes(Uint8Array.of(V8_TAG), serialize([state, bare]));

@@ -28,11 +28,6 @@ export function encodeJson(value: unknown): Uint8Array {
   return concatBytes(Uint8Array.of(JSON_TAG), utf8(JSON.stringify(value)));
 }
 
-/** Whether `encodeValue` accepts it as JSON. */
-export function isJsonLike(value: unknown): boolean {
-  return findFault(value, new Map()) === undefined;
-}
-
 /** Returns a value that shares no memory with `bytes`. */
 export function decodeValue(bytes: Uint8Array): unknown {
   const body = bytes.subarray(1);
