@@ -28,6 +28,7 @@ async function repair(
   cluster: Cluster,
   name: string,
   isLossAccepted = false,
+  others = NAMES.filter((each) => each !== name),
 ): Promise<RepairResult> {
   const process = cluster.simulator.process('repair');
   const diskOf = (each: string) => cluster.disks.get(each)!.of(process);
@@ -44,7 +45,7 @@ async function repair(
       clock: process.clock,
       random: cluster.simulator.random,
       logger: nullLogger,
-      from: NAMES.filter((each) => each !== name).map((each) => ({
+      from: others.map((each) => ({
         disk: diskOf(each),
         location: each,
       })),
@@ -124,4 +125,23 @@ t.test('an entry that every member has lost is given up only on request', async 
   const left = await cluster.items('a');
   t.ok(left.length > 1 && left.length < items.length);
   for (const name of NAMES) t.same(await cluster.items(name), items.slice(0, left.length));
+});
+
+t.test('R70 a sole voter does not start without the last batch that it has synced', async (t) => {
+  const cluster = await Cluster.start('lost end', { a: NO_SNAPSHOTS });
+  await cluster.simulator.runFor(100);
+  cluster.powerCut('a');
+  const disk = cluster.disks.get('a')!;
+  const segment = disk.inode(disk.paths().findLast((path) => path.endsWith('.wal'))!);
+  segment.damage(segment.lastWrite.from, Infinity, (bytes) => bytes.fill(0));
+  await t.rejects(cluster.start('a'), { code: 'RAFT_LOG_DAMAGED', message: /synced up to index/ });
+  t.match(await repair(cluster, 'a', true, []), { isComplete: false });
+  await cluster.start('a');
+  t.notOk((await cluster.items('a')).includes('first'));
+});
+
+t.test('R70 one of three voters spares its disk that record', async (t) => {
+  const cluster = await found('no record');
+  await cluster.simulator.runFor(100);
+  t.notOk([...cluster.disks.values()].some((disk) => disk.find('wal/synced-end')));
 });

@@ -50,6 +50,12 @@ export function joinState(
   });
   const machine: ProgramMachine = new ProgramMachine(options, snapshot, {
     ...owner,
+    onApplied: (index) => {
+      const { voters } = machine.applied().confState;
+      // No peer can resend what a sole voter takes for a torn write (R70).
+      if (voters.length === 1 && voters[0] === wal.identity.memberId) wal.recordEndSoon();
+      owner.onApplied(index);
+    },
     identity: wal.identity,
     agreement,
     gate,
