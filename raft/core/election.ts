@@ -115,8 +115,7 @@ function reachesLostEnd({ config: { lostEnd } }: RaftState, last: Position): boo
 function isEligible(state: RaftState, { lastIndex, lastTerm }: PreVote | RequestVote): boolean {
   // A joiner is promoted only with a log (R58). If it is asked without one, it has lost that (R66).
   const isEmptyJoiner = !state.tracker.hasConfiguration && state.log.lastPosition.index === 0;
-  const { isStrictReconfigOn, learnerReadyPercent } = state.config;
-  if (isEmptyJoiner && isStrictReconfigOn && learnerReadyPercent > 0) return false;
+  if (isEmptyJoiner && state.config.isStrictReconfigOn) return false;
   const last = { index: lastIndex, term: lastTerm };
   return state.log.isUpToDate(last) && reachesLostEnd(state, last);
 }

@@ -19,7 +19,7 @@ import {
   withLaggard,
   withSnapshotInFlight,
 } from '../test-support';
-import { RAFT_DEFAULTS } from './config';
+import { RAFT_DEFAULTS, type RaftSettings } from './config';
 import { MemoryLog } from './memory-log';
 import type { InstallSnapshot, InstallSnapshotResponse, Message } from './message';
 import { RawNode } from './raw-node';
@@ -279,9 +279,9 @@ t.test('a member does not campaign while a snapshot is pending (R10, R43)', (t) 
 });
 
 /** ONE leads three voters; FOUR starts without a configuration and is added as a learner. */
-function withJoiner(isStrictReconfigOn = true): CoreNetwork {
+function withJoiner(changes: Partial<RaftSettings> = {}): CoreNetwork {
   const initial = new Map([[FOUR, { confState: NONE }]]);
-  const settings = { ...TIMING, isStrictReconfigOn };
+  const settings = { ...TIMING, ...changes };
   const network = new CoreNetwork({ ids: memberIds(3), settings, initial });
   network.campaign(ONE);
   network.propose(ONE, 'a');
@@ -307,24 +307,32 @@ t.test('a joiner starts from a snapshot, even if the log is complete (R42)', (t)
 });
 
 t.test('a joiner never campaigns, and votes only if it can be a voter (R9, R10, R42, R66)', (t) => {
-  for (const isStrict of [false, true]) {
-    const network = withJoiner(isStrict);
+  // A strict leader promotes none without a log, and no setting changes that.
+  t.throws(() => withJoiner({ learnerReadyPercent: 0 }), { code: 'RAFT_CONFIG_INVALID' });
+  const cases = [
+    [{}, false],
+    [{ isStrictReconfigOn: false }, true],
+    [{ learnerReadyPercent: 1 }, false],
+  ] as const;
+  for (const [settings, isGranted] of cases) {
+    const network = withJoiner(settings);
     network.tick(FOUR, 500);
     t.match(network.status(FOUR), { role: 'follower', term: 0 });
-    network.stepInto({
-      kind: 'requestVote',
+    const request = {
       from: TWO,
       to: FOUR,
       term: 9 as Term,
       lastIndex: 3 as Index,
       lastTerm: 1 as Term,
-      isTransfer: false,
       commitIndex: 0 as Index,
       commitTerm: 0 as Term,
-    });
+    };
+    network.stepInto({ kind: 'preVote', ...request });
+    network.stepInto({ kind: 'requestVote', ...request, isTransfer: false });
     network.run();
-    const responses = network.sent.filter(ofKind('requestVoteResponse', { from: FOUR }));
-    t.match(responses, [{ isGranted: !isStrict }], 'a strict leader promotes none without a log');
+    for (const kind of ['preVoteResponse', 'requestVoteResponse'] as const) {
+      t.match(network.sent.filter(ofKind(kind, { from: FOUR })), [{ isGranted }], kind);
+    }
   }
   t.end();
 });
