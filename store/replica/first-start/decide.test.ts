@@ -238,6 +238,8 @@ t.test('a joiner takes only an ID that a quorum has never seen', (t) => {
   t.equal(joining(listing(undefined), silent(C)).kind, 'wait', 'the list may be old');
   t.match(joining(listing('1'), silent(C)), hasRun);
   t.match(joining(current(listing(undefined, { logs: [`${memberId}=1`] })), silent(C)), hasRun);
+  const proposing = listing(undefined, { ...NO_ELECTION, logs: [`${memberId}=1`] });
+  t.match(joining(proposing), { kind: 'wait', reason: /has no leader$/ }, 'only a proposal');
   t.end();
 });
 

@@ -279,5 +279,7 @@ function describe(own: EmptyMember, report: PeerReport): string {
       : 'is empty, but its settings name other members or another cluster';
   }
   const [peer] = runningPeers([report]);
-  return (peer && whyForeign(own, peer)) ?? 'has no leader';
+  const isUnconfirmed = status.leaderId !== undefined && reason !== undefined;
+  const lack = isUnconfirmed ? `names a leader, but a read failed (${reason})` : 'has no leader';
+  return (peer && whyForeign(own, peer)) ?? lack;
 }

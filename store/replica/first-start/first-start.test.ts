@@ -32,6 +32,7 @@ async function outcomes(
     crashAt,
     mountAt,
     findBackup,
+    onWait,
     ...changes
   }: Partial<FirstStartOptions> & {
     address?: string;
@@ -40,6 +41,7 @@ async function outcomes(
     mountAt?: string;
     /** Only the first member has a backup directory. */
     findBackup?: FirstStartPorts['findBackup'];
+    onWait?: FirstStartPorts['onWait'];
   } = {},
 ) {
   const results = members.map(() => 'waits');
@@ -73,6 +75,7 @@ async function outcomes(
         random: simulator.random.fork(`${name} ${simulator.nowMs}`),
         disk: disk.of(process),
         findBackup: i === 0 ? findBackup : undefined,
+        onWait,
         requireEmpty: () => {
           if (isMounted) throw new Error('data has appeared');
         },
@@ -341,3 +344,14 @@ t.test(
     t.ok(isMeantToVote((await outcomes(cluster, [a], { findBackup: hangs }))[0]!));
   },
 );
+
+t.test('a joiner says why a peer with a leader cannot confirm its list', async (t) => {
+  const { cluster, leader, a, b } = await running();
+  for (const each of [a, b]) cluster.kill(each);
+  const reasons: string[] = [];
+  const onWait = ({ reason }: { reason: string }) => void reasons.push(reason);
+  const joiner = { intent: 'join', name: 'new', onWait } as const;
+  t.strictSame(await outcomes(cluster, [a], joiner), ['waits']);
+  t.match(reasons[0], `${leader.address} names a leader, but a read failed (`);
+  t.match(reasons.at(-1), `${leader.address} has no leader`);
+});

@@ -250,7 +250,7 @@ class FirstStart {
     const mayJoin = intent === 'join' && report.list?.leaderId !== undefined;
     if (mayJoin || (intent === 'found' && this.#mayStartLate(report))) {
       const current = await this.#ask.currentReport(listed);
-      if (current.list !== undefined) report = current;
+      report = current.list === undefined ? { ...report, reason: current.reason } : current;
     }
     if (report.status?.role === 'empty') this.#emptied.add(listed.address);
     else if (report.status !== undefined) this.#emptied.delete(listed.address);

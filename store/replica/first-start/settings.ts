@@ -56,8 +56,8 @@ export interface PeerReport {
   readonly list?: MemberList | undefined;
   /** The list was read after a read barrier, so it has every committed change. */
   readonly isCurrent?: boolean;
-  /** Why there is no status, or no list. */
-  readonly reason?: string;
+  /** Why there is no status, or no current list. */
+  readonly reason?: string | undefined;
 }
 
 /** The report of a member that has a cluster's state, or is waiting for it. */
