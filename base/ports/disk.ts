@@ -40,6 +40,8 @@ export interface HeldPath {
 
 /** A directory tree on some disk. Missing things give `undefined` where the type says so. */
 export interface Disk {
+  /** Whether a plain `fsync` stops at the drive's cache. This disk's syncs flush all of that. */
+  readonly isFsyncWeak?: boolean;
   /**
    * Opens a file. `create` makes it if it is missing; without it a missing file is an error. With
    * `neverWaits`, so is a lack of descriptors, for a caller that can give some up.

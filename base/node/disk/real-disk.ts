@@ -50,6 +50,7 @@ export interface RealDiskOptions {
 
 /** A directory tree on the machine's disk. While it is locked, it stays the same directory. */
 export class RealDisk implements Disk {
+  readonly isFsyncWeak: boolean = process.platform === 'darwin';
   readonly #root: string;
   readonly #onLogSync: RealDiskOptions['onLogSync'];
   #held: HeldDirectory | undefined;

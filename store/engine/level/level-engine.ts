@@ -250,8 +250,8 @@ class LevelEngine implements OpenedLevel {
       const write = (): Promise<void> => writeChanges(this.#database, batch, options);
       await this.#snapshots.write(write, this.#maySwitchLogs);
       if (changes.length > 0) this.loggedSequence = this.sequence += changes.length;
-      if (isSyncedHere || (sync && (this.#hasNewLog || this.#maySwitchLogs)))
-        await this.#syncLogs();
+      const isIncomplete = this.#hasNewLog || this.#maySwitchLogs || files?.isFsyncWeak === true;
+      if (isSyncedHere || (sync && isIncomplete)) await this.#syncLogs();
     } catch (error) {
       throw writeError(this.location, this.#explain(error));
     } finally {
@@ -311,6 +311,7 @@ class LevelEngine implements OpenedLevel {
     await synced.catch((error: unknown) => {
       throw writeError(this.location, this.#explain(error));
     });
+    if (files?.isFsyncWeak === true) await files.syncLogs();
     this.#coverage.update();
     this.sequence += 1;
     this.loggedSequence = 0;
@@ -341,6 +342,7 @@ class LevelEngine implements OpenedLevel {
     onRoom?.();
     // LevelDB deletes a log when all of it is in synced tables, also in the middle of a merge.
     await (onRoom ? pollLogs(this.#options, compacted, (logs) => !logs.some(isOld)) : compacted);
+    if (files?.isFsyncWeak === true) await files.syncLogs();
     this.#isFlushing = false;
     this.#flushingBytes = 0;
     return { compacted };

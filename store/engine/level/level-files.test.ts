@@ -218,3 +218,29 @@ t.test(
     await engine.close();
   },
 );
+
+t.test(
+  "on macOS, a sync of Node.js follows each of LevelDB's that a caller relies on",
+  async (t) => {
+    for (const platform of ['linux', 'darwin'] as const) {
+      const { restore } = t.intercept(process, 'platform', { value: platform });
+      const files = filesIn(platform, new RealDisk(root));
+      restore();
+      const engine = await openLevelEngine({ directory: join(root, platform), files });
+      const tablesAtSyncs: number[] = [];
+      const syncLogs = files.syncLogs.bind(files);
+      files.syncLogs = async () => {
+        tablesAtSyncs.push((await files.tables()).size);
+        await syncLogs();
+      };
+      for (const sync of [false, true]) {
+        const batch = engine.batch();
+        batch.put(utf8('key'), utf8('value'));
+        await batch.write({ sync });
+      }
+      await engine.flush();
+      t.same(tablesAtSyncs, platform === 'darwin' ? [0, 0, 1] : []);
+      await engine.close();
+    }
+  },
+);

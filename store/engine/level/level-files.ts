@@ -31,6 +31,11 @@ export class LevelFiles {
     this.#options = options;
   }
 
+  /** Whether LevelDB's syncs are durable only after one of these, as on macOS. */
+  get isFsyncWeak(): boolean {
+    return this.#options.disk.isFsyncWeak === true;
+  }
+
   /** The files in a folder of this directory. Their damage is reported as this directory's. */
   folder(name: string): LevelFiles {
     return new LevelFiles({ ...this.#options, directory: this.pathOf(name) });

@@ -92,7 +92,8 @@ async function open(t: Test, directory: string, change: Partial<Disk> = {}) {
     ...change,
   };
   const disk = new Proxy(real, {
-    get: (_, name: keyof Disk) => own[name] ?? real[name].bind(real),
+    get: (_, name: keyof Disk) =>
+      name === 'isFsyncWeak' ? real[name] : (own[name] ?? real[name].bind(real)),
   });
   const engine = await openLevelEngine({
     directory: join(root, directory),
