@@ -1,7 +1,7 @@
 /**
  * An exclusive lock on a directory that ends with the process, however it ends. It has two guards:
  * a kernel lock on the file `lock`, which also names the holder, and a local socket named after the
- * directory's device and inode. The socket is all that platforms without file locks have;
+ * directory's device and inode. The socket is all that a system without the addon and `flock` has;
  * it does not hold across network namespaces, or against a last release that runs on Node.js 20.
  *
  * Linux: a socket in the abstract namespace, which is atomic and leaves no file. Elsewhere (macOS):
@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import type { DirectoryLock } from '../../ports/disk';
 import { isNoSpace } from '../../no-space';
 import { systemCode } from '../errors';
-import { isLocked, mayBeLocked, tryLockFile } from './file-lock';
+import { isLocked, lockByProgram, mayBeLocked, tryLockFile } from './file-lock';
 
 /** Where the guard lives: `abstract` needs Linux. */
 export type LockGuard = 'abstract' | 'file';
@@ -99,7 +99,7 @@ export async function lockName(
 }
 
 function lockHolderFile(path: string): DirectoryLock | undefined {
-  const fd = tryLockFile(path);
+  const fd = tryLockFile(path, lockByProgram);
   if (fd === undefined) return undefined;
   try {
     ftruncateSync(fd);

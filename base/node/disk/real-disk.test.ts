@@ -261,6 +261,30 @@ t.test('a lock holds without a shared socket', { skip }, async (t) => {
   if ('release' in second) await second.release();
 });
 
+t.test('without the addon, a lock holds without a shared socket too', { skip }, async (t) => {
+  const requireNative = (): never => {
+    throw Object.assign(new Error('no binary'), { code: 'ADDON_NOT_FOUND' });
+  };
+  const fileLock = t.mockRequire<typeof import('./file-lock')>('./file-lock', {
+    '../package-info': { requireNative },
+  });
+  const { lockDirectory: lock } = t.mockRequire<typeof import('./directory-lock')>(
+    './directory-lock',
+    { './file-lock': fileLock },
+  );
+  const directory = temporaryDirectory(t);
+  const first = await lock(directory, 'abstract');
+  t.match(await lock(directory, 'file'), { heldBy: `process ${process.pid}` });
+  t.ok(fileLock.isLocked(join(directory, 'lock')), 'an offline reader sees it');
+  if ('release' in first) await first.release();
+  writeFileSync(join(directory, 'lock'), 'process 1, started once\n');
+  t.notOk(fileLock.isLocked(join(directory, 'lock')));
+  t.intercept(process, 'env', { value: { PATH: directory } });
+  const second = await lock(directory, 'file');
+  t.ok('release' in second, 'a system without the program still starts');
+  if ('release' in second) await second.release();
+});
+
 /** Runs a script in a mount namespace of its own, after `mounts` has run in an empty directory. */
 function afterMounts(t: Test, mounts: string, script: string): string | undefined {
   const shell = ['sh', '-c', `(${mounts}) || exit 77; exec "$@"`, 'sh', process.execPath];
