@@ -1,5 +1,5 @@
 /** Explores real processes: one planted bug per disturbance, the correct operator, and bad ends. */
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
@@ -76,4 +76,16 @@ t.test('a step that fails in a clean run names its line', async (t) => {
     { kind: 'step', run: 1, step: 'the start' },
     { kind: 'step', run: 1, step: 'step 1 (run echo broken; false)' },
   ]);
+});
+
+t.test("the default kubeconfig is the run's, and the rest of the home folder stays", async (t) => {
+  const scenario = writeScenario(t, CREATE);
+  const HOME = dirname(scenario);
+  mkdirSync(join(HOME, '.kube'));
+  writeFileSync(join(HOME, '.kube/config'), 'production');
+  const script = 'cmp ~/.kube/config "$KUBECONFIG" && test -f ~/site.json && exit 7';
+  const command = ['sh', '-c', script];
+  await t.rejects(explore({ scenario, command, env: { ...env, HOME } }), /code 7 during/);
+  t.equal(readFileSync(join(HOME, '.kube/config'), 'utf8'), 'production');
+  t.match(readFileSync(join(HOME, 'site.json'), 'utf8'), 'Site', 'the clean-up follows no link');
 });

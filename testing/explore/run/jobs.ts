@@ -3,6 +3,7 @@ import type { ServiceContext } from '../../../runtime/service';
 import type { RunScenario } from '../model/run-request';
 import type { Scenario } from '../model/scenario';
 import { CommandLauncher } from './command-launcher';
+import { homeOf } from './home';
 import type { Origin } from './origin';
 import { PodLauncher } from './pod-launcher';
 import type { Process, ProcessOptions } from './process';
@@ -52,6 +53,7 @@ export class Jobs {
       const env = {
         ...withoutClusterAccess(this.#options.env),
         ...testbed.ports.env,
+        HOME: homeOf(testbed, this.#options.env),
         KEELSON_JOB: String(job),
       };
       const stop = (process: Process): Promise<void> => this.#stop(process);
