@@ -2,7 +2,7 @@
 import { matchesImage, type ImageStore } from '../../workloads';
 import { markUsed, readOwners, type LoadedImage } from './archive/image-cache';
 import type { ImageDir } from './archive/image-dir';
-import { aliasesOf, fullName } from './archive/names';
+import { aliasesOf, fullName } from '../../base/encoding/image-names';
 import { bySpecificity, isForProgram, keyOf, type Mapping } from './mappings';
 
 /** What a container is made from. */

@@ -5,7 +5,7 @@
 import { objectAt, objectsAt, textAt } from '../../../apiserver/machinery/fields';
 import type { JsonObject, KubernetesObject } from '../../../apiserver/machinery/object';
 import { matchesImage } from '../../../workloads';
-import { fullName } from '../../images/archive/names';
+import { fullName } from '../../../base/encoding/image-names';
 import type { Scenario } from './scenario';
 
 /** The operator's part of the cluster. */

@@ -13,7 +13,7 @@ import type { CallerOptions } from '../environment';
 import { createPrivateFolder, statOf } from '../paths';
 import type { FileTree, Ownership } from './file-tree';
 import { fileOf, listImages, type ListedImage } from './manifests';
-import { fullName } from './names';
+import { fullName } from '../../../base/encoding/image-names';
 import { PLATFORM, rankOf } from './platform';
 
 /** An image in the cache, under one of its names. */

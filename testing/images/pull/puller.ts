@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { IMAGE_REFERENCE } from '../../../workloads';
 import { startCommand } from '../../command/start-command';
 import { cacheImages, findPulled, notePulled, type LoadedImage } from '../archive/image-cache';
-import { fullName, repositoryOf } from '../archive/names';
+import { fullName, repositoryOf } from '../../../base/encoding/image-names';
 import type { CallerOptions } from '../environment';
 import type { PullTool, RunTool } from './tools';
 

@@ -4,7 +4,7 @@ import { basename, resolve } from 'node:path';
 import { splitWords } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
 import { findProgram } from '../../../base/node/process/find-program';
-import { fullName, repositoryOf } from '../archive/names';
+import { fullName, repositoryOf } from '../../../base/encoding/image-names';
 import { PLATFORM } from '../archive/platform';
 import type { Caller } from '../environment';
 

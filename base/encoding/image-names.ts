@@ -1,4 +1,4 @@
-/** The names of loaded images. Pure. */
+/** The names of container images. Pure. */
 
 /** As a container runtime spells it: `nginx` is `docker.io/library/nginx:latest`. */
 export function fullName(image: string): string {
