@@ -1,6 +1,5 @@
 /** A cluster of `keelson kind` as other processes see it: a directory, locked by its server. */
 import {
-  closeSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -12,7 +11,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { RealClock } from '../../base/node';
-import { tryLockFile } from '../../base/node/disk/file-lock';
+import { whileLocked } from '../../base/node/disk/file-lock';
 import { delay } from '../../base/ports/clock';
 import { holderOf } from '../../base/node/disk/directory-lock';
 import { stopCluster } from '../../supervisor/stop-cluster';
@@ -115,15 +114,8 @@ export class KindCluster {
   }
 
   /** Waits for other processes that do the same to this cluster. */
-  async #alone<T>(activity: string, run: () => Promise<T>): Promise<T> {
-    const file = `${this.paths.root}_${activity}`;
-    let lock;
-    while ((lock = tryLockFile(file)) === undefined) await delay(new RealClock(), POLL_MS);
-    try {
-      return await run();
-    } finally {
-      rmSync(file, { force: true });
-      closeSync(lock);
-    }
+  #alone<T>(activity: string, run: () => Promise<T>): Promise<T> {
+    const wait = (): Promise<unknown> => delay(new RealClock(), POLL_MS);
+    return whileLocked(`${this.paths.root}_${activity}`, wait, run);
   }
 }

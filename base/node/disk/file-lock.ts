@@ -3,7 +3,7 @@
  * ends with the process. Where the addon has no binary for the platform, every lock is granted,
  * unless the caller passes `lockByProgram`.
  */
-import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, rmSync, statSync } from 'node:fs';
 import { systemCode } from '../errors';
 import { requireNative } from '../package-info';
 
@@ -26,6 +26,22 @@ export function tryLockFile(path: string, fallback?: (fd: number) => boolean): n
     } finally {
       if (!isHeld) closeSync(fd);
     }
+  }
+}
+
+/** Holds the lock during `run`, and deletes the file after it. `wait` paces the attempts. */
+export async function whileLocked<T>(
+  path: string,
+  wait: () => Promise<unknown>,
+  run: () => Promise<T>,
+): Promise<T> {
+  let fd;
+  while ((fd = tryLockFile(path)) === undefined) await wait();
+  try {
+    return await run();
+  } finally {
+    rmSync(path, { force: true });
+    closeSync(fd);
   }
 }
 

@@ -2,6 +2,7 @@
  * Unpacks the images of an archive into the user's cache, where all servers share them. An image's
  * folder is named after its id, and appears by one rename once all its digests are verified.
  */
+import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -105,6 +106,13 @@ export function findPulled(digest: string, caller: CallerOptions): Unpacked | un
     // A pull replaces a damaged note, and reports a cache that cannot be used.
     return undefined;
   }
+}
+
+/** The file that a server locks while a container tool pulls this name for it. */
+export function pullLockOf(name: string, caller: CallerOptions): string {
+  const folder = join(cacheOf(caller), '../pulls');
+  createPrivateFolder(folder);
+  return join(folder, hash('sha256', name));
 }
 
 /** Keeps an image in the cache. False if it is not there. */

@@ -107,6 +107,20 @@ for (const tool of ['skopeo', 'buildah', 'crane'] as const) {
   });
 }
 
+void t.test("a container tool keeps the user's image of the same name", { skip }, async (t) => {
+  const { buildah } = registry.tools;
+  const name = `${REGISTRY}/own:1`;
+  await registry.sh(`${buildah} commit -q --rm $(${buildah} from scratch) ${name}`);
+  const list = () => registry.sh(`${buildah} images -n --format '{{.ID}} {{.Name}}' | grep -v none`);
+  const before = await list();
+  const XDG_CACHE_HOME = fs.mkdtempSync(join(folder, 'shared-'));
+  const pull = () => pullerOf(buildah, { XDG_CACHE_HOME }).pull(name);
+  await t.rejects(pull(), /manifest unknown/);
+  await pushText('own:1', 'published');
+  t.same((await Promise.all([pull(), pull()])).map(textOf), ['published', 'published']);
+  t.equal(await list(), before);
+});
+
 void t.test(
   'a mirror applies, and only what is not in the cache is downloaded',
   { skip },

@@ -2,13 +2,14 @@
 import { join } from 'node:path';
 import { onAbort } from '../../../base/async/abortable';
 import { Condition } from '../../../base/async/condition';
-import type { Clock } from '../../../base/ports/clock';
+import { whileLocked } from '../../../base/node/disk/file-lock';
+import { delay, type Clock } from '../../../base/ports/clock';
 import { IMAGE_REFERENCE } from '../../../workloads';
 import { startCommand } from '../../command/start-command';
-import { cacheImages, findPulled, notePulled, type LoadedImage } from '../archive/image-cache';
+import { cacheImages, findPulled, notePulled, pullLockOf, type LoadedImage } from '../archive/image-cache';
 import { fullName, repositoryOf } from '../../../base/encoding/image-names';
 import type { CallerOptions } from '../environment';
-import type { PullTool, RunTool } from './tools';
+import { CONTAINER_TOOLS, keepOwnImage, type PullTool, type RunTool } from './tools';
 
 const CONCURRENT_PULLS_MAX = 4;
 /** The tools wait forever for a registry that has accepted the connection. */
@@ -16,6 +17,7 @@ const TIMEOUTS_MINUTES = { query: 1, download: 30 };
 /** How much is kept of each of a tool's output streams. A manifest has at most 4 MiB. */
 const OUTPUT_BYTES_MAX = 4 * 2 ** 20;
 const COMPLAINT_LENGTH_MAX = 1000;
+const LOCK_POLL_MS = 100;
 
 /** Pulls images. A server and its forks share one instance. */
 export class Puller {
@@ -41,7 +43,8 @@ export class Puller {
     this.#busy.add(name);
     try {
       if (!IMAGE_REFERENCE.test(image)) throw new Error('invalid reference format');
-      return await this.#pull(name, signal);
+      const movesName = CONTAINER_TOOLS.includes(this.#tool.name) && !name.includes('@');
+      return await (movesName ? this.#pullKeepingOwn(name, signal) : this.#pull(name, signal));
     } catch (cause) {
       const why = (cause as Error).message;
       throw new Error(`failed to pull and unpack image "${name}": ${why}`, { cause });
@@ -49,6 +52,19 @@ export class Puller {
       this.#busy.delete(name);
       this.#changed.notify();
     }
+  }
+
+  /** Without the lock, another server could take the pulled image for the user's, or the reverse. */
+  #pullKeepingOwn(name: string, signal: AbortSignal): Promise<LoadedImage> {
+    const wait = async (): Promise<void> => {
+      await delay(this.#clock, LOCK_POLL_MS, signal);
+      signal.throwIfAborted();
+    };
+    return whileLocked(pullLockOf(name, this.#caller), wait, async () => {
+      // A cancelled pull must give the name back too.
+      const restore = await keepOwnImage(name, this.#runner(new AbortController().signal));
+      return this.#pull(name, signal).finally(restore);
+    });
   }
 
   async #pull(name: string, signal: AbortSignal): Promise<LoadedImage> {

@@ -1,5 +1,5 @@
 /** How each tool is told to ask a registry for an image. keelson has no client of its own. */
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { splitWords } from '../../../base/encoding/shell';
 import { CommandError } from '../../../base/failure';
@@ -24,6 +24,24 @@ export interface PullTool extends Dialect {
   readonly name: string;
   /** The program, and the options that the user has given it. */
   readonly words: readonly string[];
+}
+
+/**
+ * A container tool's pull takes the name from the user's own image, which may exist nowhere else.
+ * This gives that image a second name, and resolves with a function that moves the first back.
+ */
+export async function keepOwnImage(name: string, run: RunTool): Promise<() => Promise<void>> {
+  const kept = `localhost/keelson-kept:${randomUUID()}`;
+  try {
+    await run(['tag', name, kept], 'query');
+  } catch {
+    // There is no such image, or the tool does not work, which the pull then reports.
+    return () => Promise.resolve();
+  }
+  return async () => {
+    await run(['tag', kept, name], 'query');
+    await run(['rmi', kept], 'query');
+  };
 }
 
 /** The tools that keep images of their own, in the order in which they are tried. */
