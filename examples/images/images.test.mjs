@@ -22,7 +22,7 @@ const greeting = (version, name, spec) => ({
   spec,
 });
 
-// Without `imageLevel`, keelson chooses the best level that the machine has.
+// Without `imageLevel`, the level is `isolated` on Linux and `shared` on macOS.
 for (const imageLevel of ['isolated', 'shared']) {
   const skip =
     lacks('helm', 'version') ||

@@ -191,11 +191,11 @@ export const IMAGE_SETTINGS = {
     choices: ['simulate', 'fail'],
     requires: 'workloads',
   },
-  /** By default `isolated` where bubblewrap works. */
+  /** On Linux, a mapped image runs at `shared` only if this asks for it. */
   imageLevel: {
     kind: 'text',
     placeholder: '<level>',
-    help: 'whether running Pods get their own mounts and network (default: isolated, if bubblewrap works)',
+    help: 'whether running Pods get their own mounts and network (default: isolated on Linux)',
     choices: ['isolated', 'shared'],
     requires: 'images',
   },

@@ -110,7 +110,7 @@ function jobLimits(
     throw new CommandError(
       images === undefined
         ? 'Jobs cannot share a webhook port. Use "webhooks: true" and $KEELSON_WEBHOOK_PORT.'
-        : `Several jobs would share the ports of the Pods, because ${images.reason ?? ''}.`,
+        : `Several jobs would share the ports of the Pods, because ${images.reason ?? 'the level is shared'}.`,
     );
   }
   if (jobs !== undefined) return { size: jobs, activeMax: jobs };

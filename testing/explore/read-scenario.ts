@@ -27,6 +27,7 @@ const FIELDS = [
   'images',
   'imageArchives',
   'unknownImages',
+  'imageLevel',
   'webhooks',
   'ready',
   'serviceAccount',
@@ -112,6 +113,11 @@ function scenarioOf(
       unknownImages: hasImages
         ? rest.unknownImages.choice(['simulate', 'fail'])
         : reject(rest.unknownImages, 'it needs "images" or "imageArchives"'),
+    }),
+    ...(rest.imageLevel.value !== undefined && {
+      imageLevel: hasImages
+        ? rest.imageLevel.choice(['isolated', 'shared'])
+        : reject(rest.imageLevel, 'it needs "images" or "imageArchives"'),
     }),
     webhooks: webhooksOf(rest.webhooks),
     ready: readinessOf(rest.ready),

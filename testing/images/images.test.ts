@@ -86,7 +86,7 @@ void t.test("the image's command replaces the program of a container's command",
   t.end();
 });
 
-void t.test('without a working bubblewrap the level is shared, with the reason', async (t) => {
+void t.test('without a working bubblewrap, a command runs only if shared is chosen', async (t) => {
   const PATH = t.testdir({
     bwrap: '#!/bin/sh\necho bwrap: not permitted >&2; exit 1',
     nsenter: '',
@@ -96,6 +96,9 @@ void t.test('without a working bubblewrap the level is shared, with the reason',
   t.match(await load(), { level: 'shared', reason: 'bubblewrap is not installed' });
   for (const name of ['bwrap', 'nsenter']) chmodSync(join(PATH, name), 0o755);
   t.match(await load(), { level: 'shared', reason: 'does not work here (bwrap: not permitted)' });
+  const images = { a: '/bin/sh' };
+  await t.rejects(load({ images }), /not permitted.* pass --image-level shared/);
+  t.match(await load({ images, imageLevel: 'shared' }), { level: 'shared' });
   return t.rejects(load({ imageLevel: 'isolated' }), /"isolated" is not available: bubblewrap/);
 });
 

@@ -24,6 +24,9 @@ interface Choice {
   readonly open: (apiAddress: () => string) => Pick<RuntimeOptions, 'openLevel' | 'network'>;
 }
 
+const SHARED_REMEDY =
+  'To run Pods with your own files and network, pass --image-level shared, or set imageLevel.';
+
 /** The mapped and loaded images of a server and its forks. */
 export class Images {
   readonly level: PodRuntime['level'];
@@ -138,7 +141,10 @@ async function chooseLevel(
     return { level: 'isolated', open };
   } catch (error) {
     const reason = (error as Error).message;
-    if (wanted === undefined) return { ...shared, reason };
-    throw new CommandError(`The level "isolated" is not available: ${reason}.`);
+    const problem = `The level "isolated" is not available: ${reason}.`;
+    if (wanted !== undefined) throw new CommandError(problem);
+    // Without a mapping nothing runs, and other systems have no other level.
+    if (mappings.length === 0 || process.platform !== 'linux') return { ...shared, reason };
+    throw new CommandError(`${problem} ${SHARED_REMEDY}`);
   }
 }

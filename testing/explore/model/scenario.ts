@@ -75,6 +75,7 @@ export interface Scenario {
   /** Each as `[NAME=]FILE`, relative to the scenario. */
   readonly imageArchives?: readonly string[];
   readonly unknownImages?: 'simulate' | 'fail';
+  readonly imageLevel?: 'isolated' | 'shared';
   /** Once the archives are loaded: the full names of the operator's images in them. */
   readonly loadedImages?: readonly string[];
   /** Once the archives are loaded: the full names of the images that are not the operator's. */
