@@ -8,12 +8,12 @@ import {
 } from '../../apiserver/control/finding-contract';
 import { intervalMs } from './parsers';
 
-/** The kinds that `all` selects. `DIFFERENCE_KINDS` would fail most runs that have containers. */
-const ALL = [...CLIENT_KINDS, ...WORKLOAD_KINDS];
-const KINDS = [...ALL, ...DIFFERENCE_KINDS];
+const KINDS = [...CLIENT_KINDS, ...WORKLOAD_KINDS, ...DIFFERENCE_KINDS];
+/** The kinds that `all` selects. `limitation` would fail most runs that have containers. */
+const ALL = KINDS.filter((kind) => kind !== 'limitation');
 
 export interface FindingFlags {
-  /** True for the kinds about clients. */
+  /** True for the kinds about clients, and `false-pass`. Empty for `none`. */
   readonly failOnFindings?: true | readonly FindingKind[];
   /** In milliseconds. */
   readonly finalizerTimeout?: number;
@@ -24,8 +24,8 @@ export function findingOptions(): readonly Option[] {
   return [
     new Option(
       '--fail-on-findings [kinds]',
-      'exit with 1 if there are findings about clients, or of the given kinds; all means ' +
-        `${ALL.join(', ')}; other kinds: ${DIFFERENCE_KINDS.join(', ')}`,
+      'exit with 1 if there are findings about clients or a false-pass, or else of the given kinds; ' +
+        `all means ${ALL.join(', ')}; also limitation and none (default for run: false-pass)`,
     ).argParser(findingKinds),
     new Option(
       '--finalizer-timeout <time>',
@@ -37,9 +37,10 @@ export function findingOptions(): readonly Option[] {
 function findingKinds(text: string, earlier: FindingFlags['failOnFindings']): FindingKind[] {
   const kinds = text.split(',').flatMap((name) => {
     if (name.trim() === 'all') return ALL;
+    if (name.trim() === 'none') return [];
     const kind = KINDS.find((each) => each === name.trim());
     if (kind !== undefined) return kind;
-    throw new InvalidArgumentError(`Expected one or more of ${KINDS.join(', ')}, or all.`);
+    throw new InvalidArgumentError(`Expected one or more of ${KINDS.join(', ')}, all or none.`);
   });
   return [...(typeof earlier === 'object' ? earlier : []), ...kinds];
 }

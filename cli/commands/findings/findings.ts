@@ -47,8 +47,14 @@ export async function fetchFindings(
 /** Whether `--fail-on-findings` applies to one of the findings. */
 export function isFailure(page: FindingPage, { failOnFindings = [] }: FindingFlags): boolean {
   const { items, workloads = [], differences = [] } = page;
-  if (failOnFindings === true) return items.length > 0;
+  if (failOnFindings === true)
+    return items.length > 0 || differences.some(({ kind }) => kind === 'false-pass');
   return [...items, ...workloads, ...differences].some(({ kind }) => failOnFindings.includes(kind));
+}
+
+/** Whether `--fail-on-findings` asks for a verdict, so that findings must not be lost. */
+export function needsFindings({ failOnFindings = [] }: FindingFlags): boolean {
+  return failOnFindings === true || failOnFindings.length > 0;
 }
 
 /** Warns of a `--fail-on-findings` that could never fail on this server. */
@@ -56,7 +62,8 @@ export async function warnIfUnfindable(
   target: ControlTarget,
   { failOnFindings: kinds }: FindingFlags,
 ): Promise<void> {
-  if (typeof kinds !== 'object' || CLIENT_KINDS.some((kind) => kinds.includes(kind))) return;
+  if (typeof kinds !== 'object' || kinds.length === 0) return;
+  if (CLIENT_KINDS.some((kind) => kinds.includes(kind))) return;
   const client = new ControlClient(target);
   try {
     const { routes } = await client.call<{ routes: readonly string[] }>('GET', '');

@@ -14,7 +14,7 @@ import { planCluster } from '../../../testing/kind/plan';
 import { serverEnvironment } from '../../../testing/kind/server-environment';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { withPullVariable } from '../../flags/pull-variable';
-import { fetchFindings, isFailure } from '../findings/findings';
+import { fetchFindings, isFailure, needsFindings } from '../findings/findings';
 import { startDetached } from '../up/detach';
 import { printError, printErrorLines } from '../../output/print';
 import { exportKubeconfig, type Call } from './call';
@@ -122,7 +122,7 @@ async function findingsOf(
     const page = await fetchFindings(target, options);
     return { text: formatFindings(page), hasFailed: isFailure(page, flags) };
   } catch (error) {
-    return { text: describeFailure(error), hasFailed: flags.failOnFindings !== undefined };
+    return { text: describeFailure(error), hasFailed: needsFindings(flags) };
   }
 }
 

@@ -20,7 +20,7 @@ import { DATA_DIR_VARIABLE } from '../../../setup/settings/cluster-settings';
 import type { ImageOptions } from '../../../setup/settings/options';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { reportFailure } from '../../output/failure';
-import { fetchFindings, isFailure, warnIfUnfindable } from '../findings/findings';
+import { fetchFindings, isFailure, needsFindings, warnIfUnfindable } from '../findings/findings';
 import { imagesLine, imagesOf } from '../up/images';
 import { loggingContext, withStandardInput } from '../up/memory';
 import { printError, printErrorLines } from '../../output/print';
@@ -40,6 +40,8 @@ interface Run {
   readonly dataDir: string;
   readonly relay: SignalRelay;
 }
+
+const FALSE_PASS_CAUSE = 'to allow a false-pass, pass --fail-on-findings=none';
 
 /** Sets the exit code. */
 export async function runRun(words: readonly string[], flags: RunFlags): Promise<void> {
@@ -109,7 +111,7 @@ async function reportFindings(
   try {
     const all = await fetchFindings(target, { ...flags, acrossResets: true }, code !== 0);
     await warnIfUnfindable(target, flags);
-    const hasFailed = isFailure(all, flags);
+    const hasFailed = isFailure(all, { failOnFindings: flags.failOnFindings ?? ['false-pass'] });
     // A run that passes may have left a Pod failing on purpose.
     const isShown = (kind: string): boolean => kind !== 'not-ready' || code !== 0 || hasFailed;
     const workloads = (all.workloads ?? []).filter(({ kind }) => isShown(kind));
@@ -117,11 +119,12 @@ async function reportFindings(
     const count = page.items.length + workloads.length + (page.differences?.length ?? 0);
     if (count === 0) return false;
     const heading = `${count} ${count === 1 ? 'finding' : 'findings'}`;
-    const effect = hasFailed ? ', so the run fails (--fail-on-findings)' : '';
+    const cause = flags.failOnFindings === undefined ? FALSE_PASS_CAUSE : '--fail-on-findings';
+    const effect = hasFailed ? `, so the run fails (${cause})` : '';
     printErrorLines(`\nkeelson: ${heading}${effect}\n\n${formatFindings(page)}`);
     return hasFailed;
   } catch (error) {
     printError(`keelson: Cannot read the findings: ${describeFailure(error)}`);
-    return flags.failOnFindings !== undefined;
+    return needsFindings(flags);
   }
 }

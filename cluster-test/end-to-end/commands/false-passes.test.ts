@@ -51,19 +51,19 @@ function shell(script: string, ...args: string[]) {
   });
 }
 
-testAt(t, 'isolated', 'run prints the differences, which fail it only by name', async (t) => {
+testAt(t, 'isolated', 'run prints the differences, and fails on a false pass', async (t) => {
   const keelson = [process.execPath, builtPath('bin/keelson.ts')];
   const line = `${SUITE}; "$0" "$1" reset; "$0" "$1" findings`;
-  const run = (kinds: string) =>
+  const run = (flag: string) =>
     shell(
-      `exec "$0" "$1" run --image sh=sh --fail-on-findings=${kinds} -- sh -ec "$2" "$0" "$1"`,
+      `exec "$0" "$1" run --image sh=sh ${flag} -- sh -ec "$2" "$0" "$1"`,
       ...keelson,
       line,
     );
-  const passed = await run('all');
+  const passed = await run('--fail-on-findings=none');
   t.match(passed, { code: 0, stdout: /^v0022\n.*No findings/s, stderr: FINDINGS });
   t.notMatch(passed.stdout, '/lock');
-  t.match(await run('false-pass'), { code: 1, stderr: /2 findings, so the run fails/ });
+  t.match(await run(''), { code: 1, stderr: /2 findings, so the run fails .*findings=none/ });
 });
 
 testAt(
@@ -71,7 +71,7 @@ testAt(
   'isolated',
   'so does kind delete, whose server holds nothing of its caller',
   async (t) => {
-    const flags = `--dir ${home}/bin --image sh=sh --fail-on-findings=false-pass`;
+    const flags = `--dir ${home}/bin --image sh=sh --fail-on-findings`;
     const { attempt, serverPid } = await installKind(home, flags);
     t.teardown(() => attempt('delete cluster'));
     t.match(await shell(`bin/kind create cluster; ${SUITE}`), { code: 0, stdout: /^v0022/ });
