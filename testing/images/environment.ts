@@ -6,6 +6,7 @@ import { statOf } from './paths';
 /** The process that started the server. */
 export interface Caller {
   readonly cwd: string;
+  readonly home: string;
   /** The folders of `PATH`. */
   readonly searchPath: readonly string[];
   /** The variables that containers inherit. */
@@ -30,7 +31,7 @@ export interface CallerOptions {
 
 const INHERITED = ['LANG', 'LC_ALL', 'TZ'];
 
-/** Files and folders with credentials, relative to the home folder. */
+/** Credentials in the home folder, which stay hidden in a part of it that a container sees. */
 const CREDENTIALS = [
   '.config/containers/auth.json',
   '.kube',
@@ -51,6 +52,11 @@ const CREDENTIALS = [
   '.config/gh',
   '.config/helm',
   '.config/doctl',
+  '.cargo/credentials',
+  '.cargo/credentials.toml',
+  '.gradle/gradle.properties',
+  '.local/share/keyrings',
+  '.m2/settings.xml',
 ];
 
 /** Registry login files, by the variable that names their folder, which may also hold a project. */
@@ -86,6 +92,7 @@ export function describeCaller(options: CallerOptions): Caller {
     paths.flatMap((path) => (path === '' ? [] : resolve(cwd, path)));
   return {
     cwd,
+    home: resolve(cwd, HOME),
     searchPath: absolute(PATH.split(delimiter)),
     env: Object.fromEntries(inherited) as Record<string, string>,
     hidden: [...absolute(usual).filter(statOf), ...absolute(hidden)],

@@ -265,6 +265,21 @@ testAt(
   },
 );
 
+testAt(t, 'isolated', 'of the home folder, only what the command needs is seen', async (t) => {
+  const HOME = temporaryFolder(t);
+  const seen = ['.cargo/bin/tool', '.m2/repository/a.jar', 'src/op/main', 'src/shared'];
+  const hidden = ['.cargo/credentials.toml', '.m2/settings.xml', '.mozilla/logins', '.pgpass'];
+  for (const name of [...seen, ...hidden]) {
+    mkdirSync(join(HOME, name, '..'), { recursive: true });
+    writeFileSync(join(HOME, name), '');
+  }
+  const env = { HOME, PATH: `${HOME}/.cargo/bin:${process.env['PATH']}` };
+  const images = { op: ['env', `JARS=${HOME}/.m2/repository`, 'find', HOME, '-type', 'f'] };
+  const { openPod } = await openRuntime(t, 'isolated', { cwd: `${HOME}/src/op`, env, images });
+  const { output } = await (await start(await openPod(), { image: 'op' })).ended;
+  t.same(output.replaceAll(`${HOME}/`, '').split('\n').sort(), seen);
+});
+
 testAt(t, 'isolated', "a registry's login is hidden, but not the folder that has it", async (t) => {
   const cwd = temporaryFolder(t);
   const logins = ['.config', 'xdg', 'run'].map((each) => `${each}/containers/auth.json`);

@@ -22,6 +22,8 @@ export interface View {
   /** Paths of the host that stay visible in a folder that the container has to itself. */
   readonly wanted: readonly string[];
   readonly hidden: readonly string[];
+  /** The caller's home folder. The container has it to itself, unless it is wanted as a whole. */
+  readonly home: string;
   /** Created if they are missing. */
   readonly folders: readonly string[];
 }
@@ -34,7 +36,10 @@ const PRIVATE = ['/tmp', '/var/tmp', '/run'];
 
 /** Throws if a mount would replace the image's command, or lead out of its volume. */
 export function fileSystemOptions(view: View): readonly string[] {
-  const own = [...PRIVATE, tmpdir()].map(realPathOf).filter((each) => each !== '/');
+  const isHomeWanted = view.wanted.map(realPathOf).includes(realPathOf(view.home));
+  const own = [...PRIVATE, tmpdir(), ...(isHomeWanted || !statOf(view.home) ? [] : [view.home])]
+    .map(realPathOf)
+    .filter((each) => each !== '/' && statOf(each)?.isDirectory() !== false);
   const mounts = withRealTargets(view.mounts, own);
   const folders = view.folders.map((folder) => realTargetOf(folder, own, mounts));
   const targets = mounts.map((each) => each.target);

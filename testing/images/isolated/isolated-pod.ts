@@ -82,6 +82,7 @@ async function tryLevel(
       required: [bwrap, ...paths],
       wanted: [caller.cwd, ...caller.searchPath],
       hidden: caller.hidden,
+      home: caller.home,
       folders: [],
     });
     namespaces = await PodNamespaces.open(programs, enterWords(nsenter, pid, ['--net']));

@@ -52,6 +52,7 @@ export function mappedRecipe(mapping: Mapping, caller: Caller, parts: RecipePart
       required: mapping.paths,
       wanted: [caller.cwd, ...caller.searchPath],
       hidden: [...caller.hidden, serverFolder],
+      home: caller.home,
       folders: [HOME, workingDir],
     }),
     user,
