@@ -11,6 +11,11 @@ export function fullName(image: string): string {
   return repository + (digest === undefined ? tag : `@${digest}`);
 }
 
+/** The ways in which a full name may have been written, with its tag. */
+export function spellingsOf(name: string): readonly string[] {
+  return [name, name.replace(/^docker\.io\//, ''), name.replace(/^docker\.io\/library\//, '')];
+}
+
 /** A name without its tag and digest. */
 export function repositoryOf(name: string): string {
   return name.replace(/(:[^:/@]*)?(@.*)?$/, '');

@@ -12,6 +12,7 @@
  * A container that runs as a process takes the same path, but its step only orders a start or a
  * stop. The transition follows in a later step, once the process has made it.
  */
+import { fullName, repositoryOf } from '../../base/encoding/image-names';
 import type { ContainerStateTerminated, ContainerStatus } from '../../apiserver/controllers';
 import { formatTime, parseTime } from '../../apiserver/machinery/time';
 import { containerId, digestOf, startedMsOf } from './container-id';
@@ -30,6 +31,7 @@ import {
   plannedExit,
   podLabel,
   REPLICA_LIFE_MS_MIN,
+  showsSpecImage,
   type Exit,
   type PlannedExit,
   type PodEvent,
@@ -127,7 +129,7 @@ function keepRunning(container: SimulatedContainer, around: Surroundings): Step 
   const { spec, status } = container;
   const { nowMs } = around;
   const run = runOf(container);
-  const hasNewImage = status.image !== spec.image;
+  const hasNewImage = !showsSpecImage(container);
   if (hasNewImage || restartsToResize(spec, status)) {
     const cause = hasNewImage ? 'definition changed, will be restarted' : 'resize requires restart';
     const message = `Container ${spec.name} ${cause}`;
@@ -221,7 +223,7 @@ function backOff(
   const delayMs = backoffMs(container.process?.backoffCount ?? status.restartCount, last);
   const dueMs = (parseTime(last.finishedAt ?? '') ?? 0) + delayMs;
   const mayRepeat = wouldRepeat || container.process?.isMapped === true;
-  if (!mayRepeat || status.image !== spec.image || nowMs >= dueMs) return undefined;
+  if (!mayRepeat || !showsSpecImage(container) || nowMs >= dueMs) return undefined;
   const seconds = delayMs / 1000;
   const delay = seconds < 60 ? `${seconds}s` : `${Math.floor(seconds / 60)}m${seconds % 60}s`;
   const event = `Back-off restarting failed container ${spec.name} in pod ${podLabel(pod)}`;
@@ -318,10 +320,11 @@ function begin(
   const { name, image = '' } = run.spec;
   const loaded = container.image?.kind === 'loaded' ? container.image : undefined;
   const digest = loaded?.id ?? `sha256:${digestOf(image)}`;
-  const pinned = image.includes('@') ? image : `${image.replace(/:[^:/]*$/, '')}@${digest}`;
+  const full = fullName(image);
+  const pinned = full.includes('@') ? full : `${repositoryOf(full)}@${digest}`;
   const status: ContainerStatus = {
     name,
-    image,
+    image: full,
     imageID: loaded?.pulledAs ?? pinned,
     containerID: run.containerId,
     restartCount: run.restartCount,

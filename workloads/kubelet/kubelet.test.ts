@@ -89,7 +89,8 @@ void t.test('Pods run or complete on three Nodes, and then nothing is written', 
     { spec: { containers: [{ ...APP, image: 'shop/app:2' }] } },
     { type: 'strategic' },
   );
-  t.match(app(await sim.pod('web')), { image: 'shop/app:2', restartCount: 1, ready: true });
+  const full = { image: /^docker.io.shop.app:2$/, imageID: /^docker.io.shop.app@sha256:/ };
+  t.match(app(await sim.pod('web')), { ...full, restartCount: 1, ready: true });
   await sim.client.delete(PODS, web);
   t.notOk(await sim.exists('web'));
 

@@ -1,4 +1,5 @@
 /** One container of a Pod with its rule, and the behaviour that follows. Pure. */
+import { fullName } from '../../base/encoding/image-names';
 import { backoff } from '../../base/backoff';
 import {
   controllerOf,
@@ -93,6 +94,14 @@ export function containersOf(pod: Pod, rules: PodRules): readonly SimulatedConta
       },
     })),
   );
+}
+
+/** Whether the status has the spec's image. Once a container has started, it has the full name. */
+export function showsSpecImage({
+  spec: { image = '' },
+  status,
+}: Pick<SimulatedContainer, 'spec' | 'status'>): boolean {
+  return status.image === image || status.image === fullName(image);
 }
 
 /** The stored status of a container of any role. */

@@ -376,6 +376,6 @@ t.test('the status follows the process through changes of its image', async (t) 
   await sim.run('quick', { containers: [OPERATOR] });
   t.same(runtime.last.signals, ['SIGTERM'], 'a process that was outdated at its start');
   runtime.last.exit(0);
-  t.has(await statusOf('quick'), { ready: true, image: 'local/operator:3' });
+  t.has(await statusOf('quick'), { ready: true, image: 'docker.io/local/operator:3' });
   t.equal(runtime.last.launch.image, 'local/operator:3');
 });

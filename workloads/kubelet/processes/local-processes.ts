@@ -4,6 +4,7 @@
  */
 import { Readable, type Duplex } from 'node:stream';
 import { utf8 } from '../../../base/encoding/bytes';
+import { spellingsOf } from '../../../base/encoding/image-names';
 import type { Container, Pod } from '../../../apiserver/controllers';
 import type {
   PodAccess,
@@ -53,7 +54,8 @@ export class LocalProcesses implements PodNetwork, ProcessControl {
     const runs = this.#runner?.find(pod)?.containers.get(container)?.runs;
     const run = runs?.find((each) => each.containerId === containerId);
     if (run !== undefined) return run.log.read(options);
-    if (!this.#runtime.runs(containerStatusOf(pod, container)?.image ?? '')) return undefined;
+    const names = spellingsOf(containerStatusOf(pod, container)?.image ?? '');
+    if (!names.some((name) => this.#runtime.runs(name))) return undefined;
     return Readable.from([
       utf8('keelson has no output of this run: logs end with a reset or fork\n'),
     ]);

@@ -7,6 +7,7 @@
  * advance of the clock finishes, whatever the processes do.
  */
 import { Condition } from '../../../base/async/condition';
+import { spellingsOf } from '../../../base/encoding/image-names';
 import {
   CONFIG_MAPS,
   isPodReady,
@@ -29,7 +30,7 @@ import { hasFailed } from '../../simulated-node';
 import type { Step } from '../container-steps';
 import type { PodStep } from '../pod-step';
 import type { ImageView, ProcessView } from '../process-view';
-import { runsToCompletion, type SimulatedContainer } from '../simulated-container';
+import { runsToCompletion, showsSpecImage, type SimulatedContainer } from '../simulated-container';
 import { ClaimData } from './claim-data';
 import type { ContainerRun } from './container-run';
 import { ImagePulls } from './image-pulls';
@@ -161,7 +162,8 @@ export class ProcessRunner {
   #processOf({ pod, spec, status }: SimulatedContainer): ProcessView | undefined {
     const { runtime } = this.#host;
     const isMapped = this.#pulls !== undefined || runtime.runs(spec.image ?? '');
-    const wasMapped = runtime.runs(status.image);
+    const names = showsSpecImage({ spec, status }) ? [spec.image ?? ''] : spellingsOf(status.image);
+    const wasMapped = names.some((name) => runtime.runs(name));
     if (!isMapped && !wasMapped) return undefined;
     const { runs = [], exitCount = 0, problem } = this.find(pod)?.containers.get(spec.name) ?? {};
     const [run, previousRun] = runs;
