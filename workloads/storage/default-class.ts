@@ -42,6 +42,7 @@ export function storageClassController(context: SimulationContext): Controller {
       await context.client.create(STORAGE_CLASSES, {
         metadata: { name: NAME, annotations },
         provisioner: PROVISIONER,
+        parameters: { access: 'single-writer' },
         allowVolumeExpansion: true,
       });
       return undefined;

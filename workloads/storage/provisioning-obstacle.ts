@@ -45,6 +45,7 @@ export function provisioningObstacle(
   }
   const problem =
     (claim.spec.selector && 'claim Selector is not supported') ??
+    accessProblem(claim, found.storageClass) ??
     sourceProblem(claim, found) ??
     attributesProblem(claim, found.attributesClass);
   return provisioningFailure(found.storageClass, problem);
@@ -68,6 +69,16 @@ export function attributesProblem(
   if (!name || found?.driverName === PROVISIONER) return undefined;
   if (found === undefined) return `volumeattributesclasses.storage.k8s.io "${name}" not found`;
   return `VolumeAttributesClass ${name} is for the driver ${found.driverName}, not ${PROVISIONER}`;
+}
+
+/** The default class has this parameter, because no usual default class offers `ReadWriteMany`. */
+function accessProblem(
+  { spec }: PersistentVolumeClaim,
+  { parameters }: StorageClass,
+): string | undefined {
+  if (parameters?.['access'] !== 'single-writer') return undefined;
+  if (spec.accessModes?.includes('ReadWriteMany') !== true) return undefined;
+  return `ReadWriteMany is not supported; create another class with the provisioner ${PROVISIONER}`;
 }
 
 function sourceProblem(claim: PersistentVolumeClaim, found: Prerequisites): string | undefined {

@@ -207,7 +207,11 @@ t.test('a ReadWriteOnce volume is attached to one Node at a time', async (t) => 
 });
 
 t.test('other access modes, and a driver that needs no attachment', async (t) => {
-  await addClaim('many', { accessModes: ['ReadWriteMany'] });
+  await addClaim('refused', { accessModes: ['ReadWriteMany'] });
+  t.match(await lastEvent('refused'), /^ProvisioningFailed: .*ReadWriteMany is not supported/);
+  const shares = { metadata: { name: 'shares' }, provisioner: 'volumes.keelson.dev' };
+  await sim.client.create(STORAGE_CLASSES, shares);
+  await addClaim('many', { accessModes: ['ReadWriteMany'], storageClassName: 'shares' });
   const spec = { attachRequired: false };
   await sim.client.create(CSI_DRIVERS, { metadata: { name: 'files.example.com' }, spec });
   const csi = { driver: 'files.example.com', volumeHandle: 'share' };
