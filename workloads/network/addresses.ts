@@ -2,9 +2,10 @@
  * Gives LoadBalancer Services and Ingresses an address from a documentation range (RFC 5737), as a
  * cloud provider and an ingress controller would. An address that is already there stays.
  */
-import { INGRESSES, SERVICES, type Controller, type Service } from '../../apiserver/controllers';
+import { INGRESS_CLASSES, INGRESSES, keyOf, SERVICES, watch, type Controller, type Service } from '../../apiserver/controllers';
 import { LOAD_BALANCER_NETWORK } from '../../apiserver/test-cluster-surface';
 import type { SimulationContext } from '../context';
+import { announceOnce, warning } from '../notices';
 
 /** All Ingresses share one address, as they do behind one ingress controller. */
 const INGRESS_ADDRESS = `${LOAD_BALANCER_NETWORK}.1`;
@@ -39,15 +40,25 @@ export function loadBalancerController(context: SimulationContext): Controller {
   };
 }
 
+/** The `ingress-address` controller. No controller would serve an Ingress whose class is missing. */
 export function ingressAddressController(context: SimulationContext): Controller {
   const ingresses = context.lister(INGRESSES);
+  const classes = context.lister(INGRESS_CLASSES);
+  const events = context.recorder('ingress-controller');
   return {
     for: INGRESSES,
+    watches: [watch(INGRESS_CLASSES, () => ingresses.all().map(keyOf))],
     async reconcile(key) {
       const ingress = ingresses.get(key);
       if (ingress === undefined || ingress.metadata.deletionTimestamp !== undefined)
         return undefined;
       if (ingress.status.loadBalancer?.ingress !== undefined) return undefined;
+      const name = ingress.spec.ingressClassName;
+      if (name !== undefined && classes.get(name) === undefined) {
+        const notice = warning('MissingClass', `No address: the IngressClass ${name} does not exist`);
+        await announceOnce(context.client, events, ingress, notice);
+        return undefined;
+      }
       const status = { loadBalancer: { ingress: [{ ip: INGRESS_ADDRESS }] } };
       await context.client.updateStatus(INGRESSES, { ...ingress, status });
       return undefined;

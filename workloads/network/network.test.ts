@@ -3,6 +3,7 @@ import t from 'tap';
 import {
   ENDPOINT_SLICES,
   ENDPOINTS,
+  INGRESS_CLASSES,
   INGRESSES,
   NODES,
   PODS,
@@ -174,5 +175,14 @@ t.test('load balancers and Ingresses get an address', async (t) => {
   await sim.idle();
   const { status } = (await sim.client.get(INGRESSES, 'default/in')) ?? {};
   t.same(status, { loadBalancer: { ingress: [{ ip: '203.0.113.1' }] } });
+  const classed = { ...named('classed'), spec: { defaultBackend, ingressClassName: 'nginx' } };
+  const statusOf = async (write: Promise<unknown>) => {
+    await write;
+    await sim.idle();
+    return (await sim.client.get(INGRESSES, 'default/classed'))?.status;
+  };
+  t.same(await statusOf(sim.client.create(INGRESSES, classed)), { loadBalancer: {} });
+  const nginx = { metadata: { name: 'nginx' }, spec: { controller: 'example.com/nginx' } };
+  t.same(await statusOf(sim.client.create(INGRESS_CLASSES, nginx)), status);
   t.same(sim.warnings, [], 'no write of any test was rejected');
 });

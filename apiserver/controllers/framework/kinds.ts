@@ -86,6 +86,11 @@ export const ENDPOINT_SLICES = kindOf<api.EndpointSlice>(
   'endpointslices',
 );
 export const INGRESSES = kindOf<api.Ingress>('networking.k8s.io/v1', 'Ingress', 'ingresses');
+export const INGRESS_CLASSES = kindOf<api.IngressClass>(
+  'networking.k8s.io/v1',
+  'IngressClass',
+  'ingressclasses',
+);
 export const NETWORK_POLICIES = kindOf<api.NetworkPolicy>(
   'networking.k8s.io/v1',
   'NetworkPolicy',
