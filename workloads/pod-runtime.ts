@@ -29,8 +29,11 @@ export interface PodRuntime {
 export interface ImageStore {
   /** Whether an image that is neither loaded nor mapped fails to pull, or else is simulated. */
   readonly failsUnknown: boolean;
-  /** Whether an unknown image at least fails where its `imagePullPolicy` is `Never`. */
-  readonly failsNever?: boolean;
+  /**
+   * Whether an unknown image at least fails where it was surely meant to be loaded: its
+   * `imagePullPolicy` is `Never`, or another version of it is loaded.
+   */
+  readonly failsForgotten?: boolean;
   /**
    * Undefined unless images are pulled. Resolves with the image's size in bytes once it is loaded,
    * and rejects with a message for an Event.
@@ -40,6 +43,8 @@ export interface ImageStore {
   inspect(image: string, program: string | undefined): InspectedImage | undefined;
   /** The loaded image of this name, even if a mapped command takes its place in containers. */
   loaded(image: string): object | undefined;
+  /** The name of a loaded image of the same repository. */
+  otherVersionOf?(image: string): string | undefined;
   onLoad(listener: () => void, signal: AbortSignal): void;
   /** For the report at the server's end. */
   noteSimulated(image: string, container: string): void;

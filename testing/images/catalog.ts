@@ -2,7 +2,7 @@
 import { matchesImage, type ImageStore } from '../../workloads';
 import { markUsed, readOwners, type LoadedImage } from './archive/image-cache';
 import type { ImageDir } from './archive/image-dir';
-import { aliasesOf, fullName } from '../../base/encoding/image-names';
+import { aliasesOf, fullName, repositoryOf } from '../../base/encoding/image-names';
 import { bySpecificity, isForProgram, keyOf, type Mapping } from './mappings';
 
 /** What a container is made from. */
@@ -14,7 +14,7 @@ export interface CatalogOptions {
   readonly mappings: readonly Mapping[];
   readonly dir: ImageDir | undefined;
   readonly failsUnknown: boolean;
-  readonly failsNever?: boolean;
+  readonly failsForgotten?: boolean;
   /** Brings an image from its registry into the cache. */
   readonly pull?: ((image: string, signal: AbortSignal) => Promise<LoadedImage>) | undefined;
   /** Whether the user means to load images, and so may forget one. */
@@ -27,7 +27,7 @@ const MARK_INTERVAL_MS = 60_000;
 /** The images of a server and its forks. */
 export class Catalog implements ImageStore {
   readonly failsUnknown: boolean;
-  readonly failsNever: boolean;
+  readonly failsForgotten: boolean;
   readonly pull: ImageStore['pull'];
   readonly #options: CatalogOptions;
   /** By each of their aliases. */
@@ -40,7 +40,7 @@ export class Catalog implements ImageStore {
 
   constructor(options: CatalogOptions) {
     this.failsUnknown = options.failsUnknown;
-    this.failsNever = options.failsNever ?? false;
+    this.failsForgotten = options.failsForgotten ?? false;
     this.#options = options;
     const { pull } = options;
     this.pull = pull && (async (image, signal) => this.#addPulled(await pull(image, signal)));
@@ -70,6 +70,11 @@ export class Catalog implements ImageStore {
 
   loaded(name: string): LoadedImage | undefined {
     return this.#current().get(fullName(name));
+  }
+
+  otherVersionOf(name: string): string | undefined {
+    const repository = repositoryOf(fullName(name));
+    return this.#current().entries().find(([alias]) => repositoryOf(alias) === repository)?.[1].name;
   }
 
   runs(image: string): boolean {
@@ -112,15 +117,13 @@ export class Catalog implements ImageStore {
 
   /** Sentences about what may have made a test pass without running what it meant to. */
   warnings(): readonly string[] {
-    const { mappings, expectsArchives } = this.#options;
-    const unused = mappings
+    const unused = this.#options.mappings
       .filter((mapping) => !this.#used.has(mapping))
       .map((mapping) => {
         const why = this.#matched.has(mapping) ? ' without a more specific image' : '';
         return `Image "${keyOf(mapping)}" matched no Pod${why}, so its command never ran.`;
       });
-    const isWanted = expectsArchives || this.#loaded.size > 0 || unused.length > 0;
-    if (!isWanted || this.#simulated.size === 0) return unused;
+    if (this.#simulated.size === 0) return unused;
     const list = [...this.#simulated].map(([image, container]) => `${image} (${container})`);
     return [...unused, `Simulated images include ${list.join(', ')}. Their containers never ran.`];
   }

@@ -97,7 +97,7 @@ export async function loadImages(
     mappings,
     dir: imageDir === undefined ? undefined : new ImageDir(resolve(caller.cwd, imageDir)),
     failsUnknown: unknownImages === 'fail' || pull === true,
-    failsNever: expectsArchives && unknownImages !== 'simulate',
+    failsForgotten: expectsArchives && unknownImages !== 'simulate',
     pull: puller?.pull.bind(puller),
     expectsArchives,
   });

@@ -247,6 +247,10 @@ testAt(t, 'isolated', 'a forgotten load is reported, and a late one starts the P
   await k.waitFor(pod, (each) => JSON.stringify(each).includes('"exitCode":5'), {
     timeoutMs: 60_000,
   });
+  const typo = podOf('typo', { image: 'app:l' });
+  await k.apply(typo);
+  const failed = await k.waitFor(typo, (each: Pod) => /BackOff|terminated/.test(stateOf(each)));
+  t.match(stateOf(failed), 'nor mapped, but docker.io/library/app:1 is loaded');
   const [warnings] = await Promise.all([once(process, 'warning'), k.stop()]);
   t.match(warnings, [{ message: 'Simulated images include app:1 (c in default/late)' }]);
 });

@@ -70,7 +70,7 @@ export type PullAttempt = { readonly restartCount: number } & (
 export type ImageView =
   | ({ readonly kind: 'loaded' } & InspectedImage)
   | { readonly kind: 'simulated' }
-  | { readonly kind: 'missing' };
+  | { readonly kind: 'missing'; readonly otherVersion?: string | undefined };
 
 /** To be carried out once the status is written. It is repeated until it has taken effect. */
 export type ProcessOrder =

@@ -66,10 +66,12 @@ function imageProblem(container: SimulatedContainer): StartProblem | undefined {
     return withFailure(reason, message, warning(reason, message));
   }
   const notFound = `failed to pull and unpack image ${image}: not found`;
+  const other = known?.kind === 'missing' ? known.otherVersion : undefined;
+  const hint = other === undefined ? '' : `, but ${other} is loaded`;
   const cause =
     rule?.action === 'pull-error'
       ? (rule.message ?? notFound)
-      : `${notFound}: it is neither loaded nor mapped`;
+      : `${notFound}: it is neither loaded nor mapped${hint}`;
   if (hasFailedPull(container)) return pullProblem('ImagePullBackOff', spec.image ?? '', cause);
   const pulling = normal('Pulling', `Pulling image ${image}`);
   const failure = failed(`Failed to pull image ${image}: ${cause}`);

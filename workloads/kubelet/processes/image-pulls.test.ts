@@ -152,7 +152,7 @@ void t.test('Never, a bad name and a rule fail without a pull', async (t) => {
     [await state('a'), await state('b'), await state('c'), asked.length],
     ['ErrImageNeverPull', 'InvalidImageName', 'ImagePullBackOff', 0],
   );
-  const simulating = await setUp(t, { pull: undefined, failsUnknown: false, failsNever: true });
+  const simulating = await setUp(t, { pull: undefined, failsUnknown: false, failsForgotten: true });
   await simulating.run('a', { imagePullPolicy: 'Never' });
   await simulating.run('b', {});
   t.same(

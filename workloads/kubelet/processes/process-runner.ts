@@ -151,9 +151,10 @@ export class ProcessRunner {
       const loaded = runtime.images.inspect(image, command?.[0]);
       return loaded && { kind: 'loaded', ...loaded };
     }
-    const { failsUnknown, failsNever = false } = runtime.images;
-    if (failsUnknown || (failsNever && spec.imagePullPolicy === 'Never'))
-      return { kind: 'missing' };
+    const { failsUnknown, failsForgotten = false } = runtime.images;
+    const otherVersion = runtime.images.otherVersionOf?.(image);
+    const isForgotten = spec.imagePullPolicy === 'Never' || otherVersion !== undefined;
+    if (failsUnknown || (failsForgotten && isForgotten)) return { kind: 'missing', otherVersion };
     if (status.state?.running) runtime.images.noteSimulated(image, `${name} in ${keyOf(pod)}`);
     return { kind: 'simulated' };
   }
