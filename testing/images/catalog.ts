@@ -74,7 +74,9 @@ export class Catalog implements ImageStore {
 
   otherVersionOf(name: string): string | undefined {
     const repository = repositoryOf(fullName(name));
-    return this.#current().entries().find(([alias]) => repositoryOf(alias) === repository)?.[1].name;
+    return this.#current()
+      .entries()
+      .find(([alias]) => repositoryOf(alias) === repository)?.[1].name;
   }
 
   runs(image: string): boolean {

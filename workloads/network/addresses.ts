@@ -2,7 +2,15 @@
  * Gives LoadBalancer Services and Ingresses an address from a documentation range (RFC 5737), as a
  * cloud provider and an ingress controller would. An address that is already there stays.
  */
-import { INGRESS_CLASSES, INGRESSES, keyOf, SERVICES, watch, type Controller, type Service } from '../../apiserver/controllers';
+import {
+  INGRESS_CLASSES,
+  INGRESSES,
+  keyOf,
+  SERVICES,
+  watch,
+  type Controller,
+  type Service,
+} from '../../apiserver/controllers';
 import { LOAD_BALANCER_NETWORK } from '../../apiserver/test-cluster-surface';
 import type { SimulationContext } from '../context';
 import { announceOnce, warning } from '../notices';
@@ -55,7 +63,10 @@ export function ingressAddressController(context: SimulationContext): Controller
       if (ingress.status.loadBalancer?.ingress !== undefined) return undefined;
       const name = ingress.spec.ingressClassName;
       if (name !== undefined && classes.get(name) === undefined) {
-        const notice = warning('MissingClass', `No address: the IngressClass ${name} does not exist`);
+        const notice = warning(
+          'MissingClass',
+          `No address: the IngressClass ${name} does not exist`,
+        );
         await announceOnce(context.client, events, ingress, notice);
         return undefined;
       }

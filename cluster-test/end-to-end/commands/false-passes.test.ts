@@ -55,11 +55,7 @@ testAt(t, 'isolated', 'run prints the differences, and fails on a false pass', a
   const keelson = [process.execPath, builtPath('bin/keelson.ts')];
   const line = `${SUITE}; "$0" "$1" reset; "$0" "$1" findings`;
   const run = (flag: string) =>
-    shell(
-      `exec "$0" "$1" run --image sh=sh ${flag} -- sh -ec "$2" "$0" "$1"`,
-      ...keelson,
-      line,
-    );
+    shell(`exec "$0" "$1" run --image sh=sh ${flag} -- sh -ec "$2" "$0" "$1"`, ...keelson, line);
   const passed = await run('--fail-on-findings=none');
   t.match(passed, { code: 0, stdout: /^v0022\n.*No findings/s, stderr: FINDINGS });
   t.notMatch(passed.stdout, '/lock');

@@ -111,7 +111,8 @@ void t.test("a container tool keeps the user's image of the same name", { skip }
   const { buildah } = registry.tools;
   const name = `${REGISTRY}/own:1`;
   await registry.sh(`${buildah} commit -q --rm $(${buildah} from scratch) ${name}`);
-  const list = () => registry.sh(`${buildah} images -n --format '{{.ID}} {{.Name}}' | grep -v none`);
+  const list = () =>
+    registry.sh(`${buildah} images -n --format '{{.ID}} {{.Name}}' | grep -v none`);
   const before = await list();
   const XDG_CACHE_HOME = fs.mkdtempSync(join(folder, 'shared-'));
   const pull = () => pullerOf(buildah, { XDG_CACHE_HOME }).pull(name);

@@ -6,7 +6,13 @@ import { whileLocked } from '../../../base/node/disk/file-lock';
 import { delay, type Clock } from '../../../base/ports/clock';
 import { IMAGE_REFERENCE } from '../../../workloads';
 import { startCommand } from '../../command/start-command';
-import { cacheImages, findPulled, notePulled, pullLockOf, type LoadedImage } from '../archive/image-cache';
+import {
+  cacheImages,
+  findPulled,
+  notePulled,
+  pullLockOf,
+  type LoadedImage,
+} from '../archive/image-cache';
 import { fullName, repositoryOf } from '../../../base/encoding/image-names';
 import type { CallerOptions } from '../environment';
 import { CONTAINER_TOOLS, keepOwnImage, type PullTool, type RunTool } from './tools';
