@@ -3,6 +3,7 @@ import { request as plainRequest, type OutgoingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { request as tlsRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
+import { deferHandshake } from './defer-handshake';
 
 /** What is read of a response. */
 export interface ResponseHead {
@@ -20,11 +21,12 @@ export function getOver(
   headers: OutgoingHttpHeaders,
 ): Promise<ResponseHead> {
   return new Promise((resolve, reject) => {
+    const isTls = url.protocol === 'https:';
+    if (isTls) deferHandshake(socket);
     const overTls = { headers, socket, agent: false, rejectUnauthorized: false };
-    const request =
-      url.protocol === 'https:'
-        ? tlsRequest(url, overTls)
-        : plainRequest(url, { headers, createConnection: () => socket });
+    const request = isTls
+      ? tlsRequest(url, overTls)
+      : plainRequest(url, { headers, createConnection: () => socket });
     request.on('response', (response) => {
       response.on('error', reject).resume();
       resolve({ status: response.statusCode ?? 0, location: response.headers.location });

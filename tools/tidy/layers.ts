@@ -177,6 +177,7 @@ export const OPEN_FOLDERS: readonly string[] = [
 export const SIDE_DOORS: readonly string[] = [
   // The index would load `node:http2` into every process that listens.
   'base/http/browser-guard.ts',
+  'base/http/defer-handshake.ts',
   'raft/core/history.ts',
   'raft/core/lineage.ts',
   'raft/core/position.ts',

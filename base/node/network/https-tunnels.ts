@@ -5,6 +5,7 @@ import { connect, type ConnectionOptions } from 'node:tls';
 import { abortable } from '../../async/abortable';
 import { HttpsError, type HttpsRequest } from '../../ports/https-client';
 import { formatAddress } from './address';
+import { deferHandshake } from '../../http/defer-handshake';
 
 /** The request's own connection, or undefined if `host` and `port` are to be dialed. */
 export async function openTunnel(request: HttpsRequest): Promise<Duplex | undefined> {
@@ -31,7 +32,9 @@ export class TunnelAgent extends Agent {
     const fail = done as (error: unknown) => void;
     options
       .tunnel?.()
-      .then((socket) => done(null, connect({ ...(options as ConnectionOptions), socket })))
+      .then((tunnel) => {
+        done(null, connect({ ...(options as ConnectionOptions), socket: deferHandshake(tunnel) }));
+      })
       .catch(fail);
   }
 }
