@@ -1,7 +1,13 @@
 /** Each finding about workloads, beside the healthy objects that resemble it. */
 import t, { type Test } from 'tap';
 import type { FindingPage } from '../../apiserver/control';
-import { kindOf, NAMESPACES, STATEFUL_SETS, type StoredObject } from '../../apiserver/controllers';
+import {
+  kindOf,
+  NAMESPACES,
+  STATEFUL_SETS,
+  STORAGE_CLASSES,
+  type StoredObject,
+} from '../../apiserver/controllers';
 import { confinedHttpsClient } from '../../apiserver/test-support/webhook-server';
 import { SIMULATED_CONTROLLER_NAMES } from '..';
 import {
@@ -337,7 +343,10 @@ t.test('a claim for one Node under several Pods', async (t) => {
   await finds(t, [claim(), web(withClaim, RECREATE)]);
   await finds(t, [claim(), web(withClaim, { strategy: { rollingUpdate: { maxUnavailable: 1 } } })]);
   await finds(t, [claim(), web(withClaim, { replicas: 0 })]);
-  await finds(t, [claim('ReadWriteMany'), web(withClaim, { replicas: 2 })]);
+  const provisioner = 'volumes.keelson.dev';
+  await sim.client.create(STORAGE_CLASSES, { metadata: { name: 'shares' }, provisioner });
+  const shared = claim('ReadWriteMany', { storageClassName: 'shares' });
+  await finds(t, [shared, web(withClaim, { replicas: 2 })]);
   const nodeSelector = { 'kubernetes.io/hostname': 'keelson-node-2' };
   await finds(t, [claim(), web({ ...withClaim, nodeSelector }, { replicas: 2 })]);
 });

@@ -48,7 +48,7 @@ export function loadBalancerController(context: SimulationContext): Controller {
   };
 }
 
-/** The `ingress-address` controller. No controller would serve an Ingress whose class is missing. */
+/** The `ingress-address` controller. Nothing would serve an Ingress whose class is missing. */
 export function ingressAddressController(context: SimulationContext): Controller {
   const ingresses = context.lister(INGRESSES);
   const classes = context.lister(INGRESS_CLASSES);

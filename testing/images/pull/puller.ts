@@ -60,7 +60,7 @@ export class Puller {
     }
   }
 
-  /** Without the lock, another server could take the pulled image for the user's, or the reverse. */
+  /** Without the lock, another server could confuse the pulled image with the user's. */
   #pullKeepingOwn(name: string, signal: AbortSignal): Promise<LoadedImage> {
     const wait = async (): Promise<void> => {
       await delay(this.#clock, LOCK_POLL_MS, signal);
