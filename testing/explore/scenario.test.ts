@@ -167,3 +167,10 @@ t.test('JUnit holds only characters that XML allows', (t) => {
   t.match(xml, 'name="a&#10;b"');
   t.end();
 });
+
+t.test('a scenario with images may choose their level', (t) => {
+  const rest = `imageLevel: shared\nsteps: [{ apply: ${MAP} }]`;
+  t.equal(read(`images: { a: sh }\n${rest}`).imageLevel, 'shared');
+  t.throws(() => read(rest), /it needs "images"/);
+  t.end();
+});

@@ -102,6 +102,16 @@ void t.test('without a working bubblewrap, a command runs only if shared is chos
   return t.rejects(load({ imageLevel: 'isolated' }), /"isolated" is not available: bubblewrap/);
 });
 
+void t.test('a simulated image is listed, also if every mapping was used', async (t) => {
+  const loaded = await loadImages({ images: { a: 'sh' }, imageLevel: 'shared' });
+  const { images } = loaded.open(() => '');
+  images.originOf('a', undefined);
+  images.noteSimulated('b', 'c in default/p');
+  t.same(loaded.unused(), [
+    'Simulated images include b (c in default/p). Their containers never ran.',
+  ]);
+});
+
 void t.test('the kit rejects invalid images', async (t) => {
   for (const images of [['a=sh'], 'a=sh', { a: 1 }, new Map([['a', 'sh']])]) {
     await t.rejects(startKeelson({ images } as object), /"images" must be an object of commands/);
