@@ -17,7 +17,7 @@ type Rules = readonly EncryptionRule[];
 
 export interface RetirementContext {
   readonly kv: Pick<Kv, 'get' | 'list'>;
-  /** That of the API server. The default is `/registry`. */
+  /** The prefix of the API server's keys. The default is `/registry`. */
   readonly keyPrefix?: string | undefined;
   readonly clock: Clock;
   readonly logger: Logger;

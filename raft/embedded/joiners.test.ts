@@ -93,6 +93,9 @@ t.test('a joiner stops at the record of another log under its ID', (t) => {
     peers.update();
   };
   t.doesNotThrow(() => applyRecord('own'));
-  t.throws(() => applyRecord('lost'), { code: 'RAFT_DIRECTORY_UNUSABLE' });
+  t.throws(() => applyRecord('lost'), {
+    code: 'RAFT_DIRECTORY_UNUSABLE',
+    details: { isOldCopy: true },
+  });
   t.end();
 });

@@ -29,7 +29,7 @@ export const WAL_DIRECTORY = 'wal';
 /** The marks of the founders' logs, one on each line. */
 const AGREED_LOGS_FILE = 'founders';
 /** A first start that is undone may leave `peer-runs.json`. */
-const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp|peer-runs\.json)$/;
+const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp|peer-runs\.json(\.tmp)?)$/;
 
 /** What to do about a cluster that will never have a quorum again. */
 export const LOST_MAJORITY_REMEDY =

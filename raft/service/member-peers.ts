@@ -145,6 +145,8 @@ function otherLogError(): Error {
   return raftError(
     'RAFT_DIRECTORY_UNUSABLE',
     'This member has run on another directory, and may have voted there. Put that directory ' +
-      'back, or remove the member and add a new one',
+      'back, or remove the member and add a new one. The file "rejected" prevents further starts',
+    // The next start would find the record applied, and go on.
+    { details: { isOldCopy: true } },
   );
 }

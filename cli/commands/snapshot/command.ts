@@ -32,7 +32,10 @@ export function registerSnapshot(program: Command): void {
         'FILE.replaced, FILE.replaced.2 and so on.',
     )
     .option('--force', 'discard the file if it is not recognized as a backup')
-    .option('--serializable', 'read from one replica without quorum; may be stale')
+    .option(
+      '--serializable',
+      'read from one replica; without a quorum, snapshot salvage may be needed',
+    )
     .addOption(
       new Option('--format <format>', 'file format; etcdutl can restore only etcd')
         .choices(['keelson', 'etcd'])

@@ -55,7 +55,8 @@ export class RestartCatchUp {
     throw storeError(
       'RAFT_NO_LEADER',
       'Read rejected: since its start, the member has not caught up with what it may have served ' +
-        'before. Start its peers, or stop it and run keelson snapshot salvage',
+        'before. Try again once it has a leader. If its peers are lost, stop it and run keelson ' +
+        'snapshot salvage',
     );
   }
 
