@@ -7,6 +7,7 @@ import {
   mkdtempSync,
   readdirSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
@@ -274,10 +275,29 @@ testAt(t, 'isolated', 'of the home folder, only what the command needs is seen',
     writeFileSync(join(HOME, name), '');
   }
   const env = { HOME, PATH: `${HOME}/.cargo/bin:${process.env['PATH']}` };
-  const images = { op: ['env', `JARS=${HOME}/.m2/repository`, 'find', HOME, '-type', 'f'] };
+  const images = { op: ['env', `JARS=${HOME}/.m2/repository`, 'sh', '-c', `find ${HOME} -type f`] };
   const { openPod } = await openRuntime(t, 'isolated', { cwd: `${HOME}/src/op`, env, images });
   const { output } = await (await start(await openPod(), { image: 'op' })).ended;
   t.same(output.replaceAll(`${HOME}/`, '').split('\n').sort(), seen);
+});
+
+testAt(t, 'isolated', 'links and interpreters in the home folder work', async (t) => {
+  const HOME = temporaryFolder(t);
+  for (const name of ['store', 'state', 'conda', 'src']) mkdirSync(join(HOME, name));
+  symlinkSync('/bin/sh', `${HOME}/conda/sh`);
+  symlinkSync('../store', `${HOME}/state/current`);
+  symlinkSync('state/current', `${HOME}/.profile`);
+  writeFileSync(`${HOME}/store/op`, `#!${HOME}/conda/sh\necho ran`, { mode: 0o755 });
+  writeFileSync(`${HOME}/other`, 'asked for');
+  const images = {
+    op: [`${HOME}/.profile/op`],
+    whole: ['env', `ALL=${HOME}`, 'sh', '-c', 'cat $ALL/other'],
+  };
+  const env = { HOME, PATH: process.env['PATH'] };
+  const { openPod } = await openRuntime(t, 'isolated', { cwd: `${HOME}/src`, env, images });
+  const outputOf = async (image: string) => (await start(await openPod(), { image })).ended;
+  t.match(await outputOf('op'), { output: 'ran' });
+  t.match(await outputOf('whole'), { output: 'asked for' });
 });
 
 testAt(t, 'isolated', "a registry's login is hidden, but not the folder that has it", async (t) => {

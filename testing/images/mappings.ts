@@ -40,11 +40,12 @@ export function mappingOf(
     if ([name, ...given].join().includes('\0')) throw new RangeError('the command has a NUL byte');
     const [script = ''] = given;
     const program = programOf(name, caller);
-    checkFormat(program);
+    const interpreter = checkFormat(program);
     if (isMissingScript(script, cwd))
       throw new RangeError(`${resolve(cwd, script)} does not exist`);
     const words = given.map((word) => withAbsolutePath(word, cwd));
     const paths = words.map((word) => splitFlag(word)[1]).filter(isExistingPath);
+    if (interpreter !== undefined) paths.push(interpreter);
     return { image, program: named, words: [program, ...words], paths: [program, ...paths] };
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
@@ -97,8 +98,9 @@ function programOf(name: string, caller: Caller): string {
 
 /**
  * Rejects a program that would fail only in the Pod, with "not found" or a shell's syntax error.
+ * Returns the interpreter of a script.
  */
-function checkFormat(program: string): void {
+function checkFormat(program: string): string | undefined {
   const head = headOf(program);
   const [, interpreter] = /^#![ \t]*(\/\S*)/.exec(head) ?? [];
   if (/^#!.*\r\n/.test(head)) throw new RangeError(`${program} has Windows line endings`);
@@ -108,6 +110,7 @@ function checkFormat(program: string): void {
   const [magic, system] =
     process.platform === 'darwin' ? ['\x7fELF', 'Linux'] : ['\xcf\xfa\xed\xfe', 'macOS'];
   if (head.startsWith(magic)) throw new RangeError(`${program} was built for ${system}`);
+  return interpreter;
 }
 
 /** Empty for a program that may be run but not read. */

@@ -7,7 +7,7 @@
  */
 import { lstatSync, readdirSync, readlinkSync, type Dirent } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { createBelow, isWithin, realPathOf, statOf } from '../paths';
 import type { Mount } from '../volumes';
 
@@ -36,7 +36,8 @@ const PRIVATE = ['/tmp', '/var/tmp', '/run'];
 
 /** Throws if a mount would replace the image's command, or lead out of its volume. */
 export function fileSystemOptions(view: View): readonly string[] {
-  const isHomeWanted = view.wanted.map(realPathOf).includes(realPathOf(view.home));
+  const named = [...view.wanted, ...view.required];
+  const isHomeWanted = named.map(realPathOf).includes(realPathOf(view.home));
   const own = [...PRIVATE, tmpdir(), ...(isHomeWanted || !statOf(view.home) ? [] : [view.home])]
     .map(realPathOf)
     .filter((each) => each !== '/' && statOf(each)?.isDirectory() !== false);
@@ -54,6 +55,7 @@ export function fileSystemOptions(view: View): readonly string[] {
   const kept = new Set([
     ...required.flatMap((path) => entriesLeadingTo(path, [...own, ...targets])),
     ...view.wanted.flatMap(spellingsOf).flatMap((path) => entriesLeadingTo(path, own)),
+    ...named.flatMap(linksIn).flatMap((path) => entriesLeadingTo(path, own)),
   ]);
   const shown = [...kept].filter((path) => ![...own, ...targets, ...hidden].includes(path));
   // Each entry of a folder costs a mount, so a mount point that the host has is used as it is.
@@ -99,6 +101,15 @@ function realTargetOf(path: string, own: readonly string[], mounts: readonly Mou
 /** A link, and what it leads to. */
 function spellingsOf(path: string): readonly string[] {
   return [join(realPathOf(dirname(path)), basename(path)), realPathOf(path)];
+}
+
+/** Every link that is followed on the way to `path`, such as `~/.nix-profile`. */
+function linksIn(path: string): readonly string[] {
+  const parent = dirname(path);
+  if (parent === path || statOf(path) === undefined) return [];
+  const entry = join(realPathOf(parent), basename(path));
+  if (!lstatSync(entry).isSymbolicLink()) return linksIn(parent);
+  return [...linksIn(parent), entry, ...linksIn(resolve(dirname(entry), readlinkSync(entry)))];
 }
 
 /** In each of `folders` above `path`, the entry that holds it: a script needs its neighbours. */
