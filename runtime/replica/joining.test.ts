@@ -136,7 +136,7 @@ t.test(
   async (t) => {
     const issue = await newAuthority(directory, 'one-ca');
     const tls = await issue('member');
-  const eve = await issue('eve');
+    const eve = await issue('eve');
     const listenUrls = ['http://127.0.0.1:0', 'https://127.0.0.1:0'];
     const start = starter(t, 'one-ca', (address) => ({
       client: { listenUrls, tls },

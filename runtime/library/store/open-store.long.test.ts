@@ -8,7 +8,7 @@ import t, { type Test } from 'tap';
 import { createAuthority, issueCertificate } from '../../../base/node';
 import { builtPath, packageRoot } from '../../../base/node/package-info';
 import { kvConformance } from '../../../store/kv-conformance';
-import { connectStore, openStore } from '../../store-entry';
+import { connectStore, openStore, restoreStore } from '../../store-entry';
 import type { DurableOptions } from './open-options';
 import { freeMembers, memberOptions } from './test-support';
 
@@ -208,7 +208,14 @@ t.test('a client saves a snapshot during writes, which restores to a directory',
   await t.rejects(openStore({ directory: join(root, 'restored') }), /cluster.json is in the way/);
   await using restored = await openStore({ directory: join(root, 'restored', 'replica-1') });
   t.equal((await restored.get('count')).keyValue?.version ?? 0, revision - before.revision);
-  t.strictSame((await restored.leaseList()).leaseIds, [leaseId], 'the lock is free');
+  // The command restores for `keelson up`, which cannot tell that the lock's process is dead.
+  const [soonest = '', ...others] = (await restored.leaseList()).leaseIds;
+  t.strictSame(others, [leaseId]);
+  t.match(await restored.leaseTimeToLive(soonest), { ttlSeconds: 15 }, 'the lock expires');
+
+  await restoreStore(file, { directory: join(root, 'embedded') });
+  await using embedded = await openStore({ directory: join(root, 'embedded') });
+  t.strictSame((await embedded.leaseList()).leaseIds, [leaseId], 'the lock is free');
 });
 
 t.test('a killed store grows with its deadlines, and without the locks of the dead', async (t) => {
