@@ -221,6 +221,11 @@ export class Replica {
     return this.#parts.node.leadership().leaderId !== undefined;
   }
 
+  /** Reads its state as it is, even if clients may not. The simulator audits volumes with it. */
+  get ranges(): Parts['state']['current']['ranges'] {
+    return this.#parts.state.current.ranges;
+  }
+
   /** Whether its state has a lease. */
   get hasLeases(): boolean {
     return Iterator.from(this.#parts.state.current.leases()).some(() => true);

@@ -141,10 +141,17 @@ async function checkKeys(site: Site, volume: Volume, replica: Replica): Promise<
 /** Also checks their revisions, which differ between members that disagree on a raise. */
 async function keysOf(
   { revisions, complaints }: Site,
-  { kv }: Replica,
+  replica: Replica,
   serializable: boolean,
 ): Promise<Set<string> | undefined> {
-  const listed = await kv.list(ALL, { serializable, keysOnly: true }).catch(ignoreStoreError);
+  const listed = await replica.kv
+    .list(ALL, { serializable, keysOnly: true })
+    .catch((error: unknown) => {
+      // A member that cannot catch up after its start rejects reads, but must still have its keys.
+      if (!serializable || !isStoreError(error) || error.code !== 'RAFT_NO_LEADER') throw error;
+      return replica.ranges.list(ALL, { keysOnly: true });
+    })
+    .catch(ignoreStoreError);
   for (const { key, modRevision } of listed?.keyValues ?? []) {
     const told = revisions.get(fromUtf8(key)) ?? modRevision;
     if (told !== modRevision) complaints.add('a write keeps its revision', { told, modRevision });
