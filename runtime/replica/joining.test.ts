@@ -144,10 +144,11 @@ t.test(
     }));
     const planned = await planMembers(2);
     const first = await start(planned.slice(0, 1), 0);
-    const [authority, certificate, key] = [eve.ca, eve.cert, eve.key].map((it) =>
-      readFileSync(it, 'utf8'),
-    );
-    const identity = { authority: authority!, certificate: certificate!, key: key! };
+    const identity = {
+      authority: readFileSync(eve.ca, 'utf8'),
+      certificate: readFileSync(eve.cert, 'utf8'),
+      key: readFileSync(eve.key, 'utf8'),
+    };
     const network = new WsNetwork({ security: { kind: 'tls', identity } });
     const download = async () => {
       const source = { network, clock: new RealClock(), address: planned[0]!.address };
