@@ -10,8 +10,7 @@ import { delay, type Cancel } from '../../base/ports/clock';
 import type { Listener } from '../../base/ports/network';
 import { describeWithCauses } from '../../base/thrown';
 import { raftError } from '../errors';
-import { isSplitError } from '../node/history-guard';
-import { saveRejection } from '../service/rejected-file';
+import { isRejection, saveRejection } from '../service/rejected-file';
 import type { WalIdentity } from '../wal';
 import type { MemberStatus, ProposeOptions, RaftMember, RaftMemberStatus } from './contract';
 import { VALUE_BYTES_MAX } from './entry-codec';
@@ -212,7 +211,7 @@ export class EmbeddedMember implements Omit<RaftMember, typeof Symbol.asyncDispo
     } catch (error) {
       this.#state = 'failed';
       this.#options.logger.error('the member failed', { error: describeWithCauses(error) });
-      if (isSplitError(error)) await saveRejection(this.#options, error);
+      if (isRejection(error)) await saveRejection(this.#options, error);
       throw error;
     } finally {
       await this.#close();

@@ -3,6 +3,7 @@ import t from 'tap';
 import { RAFT_UP } from '../core';
 import { afterContact, initialMemberTable, MemberPeers } from '../service';
 import type { MemberPeersOptions } from '../service/member-peers';
+import { requireNotRejected } from '../service/rejected-file';
 import { EmbeddedCluster } from '../test-support/embedded-cluster';
 
 /** As a leader, such a member takes long to notice that it has no quorum. */
@@ -77,25 +78,39 @@ t.test('a deposed leader does not count the empty directory of a voter', async (
   t.strictSame(await cluster.items(deposed), ['first', 'acknowledged']);
 });
 
+function applyRecord(logId: string): void {
+  let table = initialMemberTable([{ memberId: 'd', name: 'd', address: 'd:1' }]);
+  const peers = new MemberPeers({
+    memberId: 'd',
+    own: { logId: 'own', incarnation: 1 },
+    table: () => table,
+    seeds: [],
+    transport: { setPeers: () => undefined },
+    proposer: { leadership: () => ({ isLeader: false }), onLeadershipChange: () => undefined },
+    onChange: () => undefined,
+  } as unknown as MemberPeersOptions);
+  table = afterContact(table, { memberId: 'd', logId, incarnation: 1 });
+  peers.update();
+}
+
 t.test('a joiner stops at the record of another log under its ID', (t) => {
-  const applyRecord = (logId: string): void => {
-    let table = initialMemberTable([{ memberId: 'd', name: 'd', address: 'd:1' }]);
-    const peers = new MemberPeers({
-      memberId: 'd',
-      own: { logId: 'own', incarnation: 1 },
-      table: () => table,
-      seeds: [],
-      transport: { setPeers: () => undefined },
-      proposer: { leadership: () => ({ isLeader: false }), onLeadershipChange: () => undefined },
-      onChange: () => undefined,
-    } as unknown as MemberPeersOptions);
-    table = afterContact(table, { memberId: 'd', logId, incarnation: 1 });
-    peers.update();
-  };
   t.doesNotThrow(() => applyRecord('own'));
   t.throws(() => applyRecord('lost'), {
     code: 'RAFT_DIRECTORY_UNUSABLE',
     details: { isOldCopy: true },
   });
   t.end();
+});
+
+t.test('such a member does not start again', async (t) => {
+  const cluster = await EmbeddedCluster.start('other log', { a: {} });
+  const verdict = await Promise.try(applyRecord, 'lost').catch((error: unknown) => error);
+  const update = t.capture(MemberPeers.prototype, 'update', () => {
+    throw verdict;
+  });
+  await cluster.run(Promise.allSettled([cluster.at('a').propose('x'), cluster.at('a').ended]));
+  update.restore();
+  cluster.powerCut('a');
+  const disk = cluster.disks.get('a')!.of(cluster.simulator.process('next start'));
+  await t.rejects(cluster.run(requireNotRejected({ disk })), /has run on another directory/);
 });
