@@ -108,7 +108,8 @@ function linksIn(path: string): readonly string[] {
   const parent = dirname(path);
   if (parent === path || statOf(path) === undefined) return [];
   const entry = join(realPathOf(parent), basename(path));
-  if (!lstatSync(entry).isSymbolicLink()) return linksIn(parent);
+  const isLink = lstatSync(entry, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  if (!isLink) return linksIn(parent);
   return [...linksIn(parent), entry, ...linksIn(resolve(dirname(entry), readlinkSync(entry)))];
 }
 
