@@ -43,7 +43,7 @@ t.test('a cluster that encrypts does not start without its configuration', async
   try {
     await run(encrypting('widgets.example.com', key));
     await t.rejects(run(), /encrypts widgets.example.com, which would now be stored in plain/);
-    await run({ allowUndecodable: true });
+    await t.rejects(run({ allowUndecodable: true }), /would now be stored in plain/);
     await run(encrypting('widgets.example.com', { identity: {} }, key));
     await t.rejects(run(encrypting('namespaces', key)), /Cannot decode/);
     await t.resolves(run(), 'it is turned off, and a failed start has recorded nothing');

@@ -170,8 +170,7 @@ export async function serveApi(
   defer(() => closed.abort());
   const advertised = await resolveAdvertised(address, options.advertise);
   await backend.checkAccess?.();
-  const mayLackKeys = encryption === undefined && options.allowUndecodable !== true;
-  if (durable !== undefined && mayLackKeys) await checkUnencrypted(durable);
+  if (durable !== undefined && encryption === undefined) await checkUnencrypted(durable);
   await versioned.settle();
   const api = versioned.server;
   connections?.countIn(api.metrics);
