@@ -148,7 +148,7 @@ function orderTests(test: AddTest): void {
 
 function endTests(test: AddTest): void {
   test('closing ends both ends once each, with the reason, and nothing is sent after', async (t, network) => {
-    const { near, nearEvents, farEvents, listener } = await connect(network);
+    const { near, far, nearEvents, farEvents, listener } = await connect(network);
     near.close(4001, 'enough');
     t.equal(nearEvents.closes.length, 0, 'not from inside close()');
     t.equal(near.send(byte(1)), false);
@@ -159,6 +159,7 @@ function endTests(test: AddTest): void {
     t.same(nearEvents.closes, [{ code: 4001, message: 'enough' }]);
     t.same(farEvents.closes, [{ code: 4001, message: 'enough' }]);
     t.equal(farEvents.frames.length, 0);
+    t.same([near.isClosedHere, far.isClosedHere], [true, false], 'each knows whose reason it is');
     await listener.close();
   });
 

@@ -39,7 +39,7 @@ export function describeClose({ message }: CloseReason): string {
 
 /** One end of an open or opening link. */
 export interface Link {
-  /** Whether this end closed it, and so chose the reason. Only WebSocket links tell. */
+  /** Whether this end closed it, and so chose the reason. Every link between members tells. */
   readonly isClosedHere?: boolean;
   /** The DNS names in the peer's verified certificate; empty without TLS. */
   readonly peerNames: readonly string[];

@@ -34,6 +34,7 @@ export class SimLink implements Link {
   readonly isDialled: boolean;
   handler: LinkHandler | undefined;
   isClosed = false;
+  isClosedHere = false;
   framesReceived = 0;
   framesSent = 0;
   readonly #network: LinkNetwork;
@@ -110,6 +111,7 @@ export class SimLink implements Link {
     if (this.isClosed) return;
     const reason = { code, message };
     const peer = this.#peer;
+    this.isClosedHere = true;
     this.#end();
     // As with real sockets, `onClose` is never called from within `close()`.
     this.process.schedule(0, () => this.handler?.onClose(reason));
