@@ -3,7 +3,13 @@ import { array, assert, constantFrom, property } from 'fast-check';
 import { RE2JS } from 're2js';
 import t from 'tap';
 import { patternSize } from './pattern-size';
-import { compilePattern, limitedSteps, patternProblem, StepsExceeded } from './re2';
+import {
+  compilePattern,
+  limitedSteps,
+  patternProblem,
+  StepsExceeded,
+  type CompiledPattern,
+} from './re2';
 
 const hash = (i: number): number => Math.imul(i ^ (i >>> 15), 0x85ebca6b) >>> 13;
 const free = (): void => undefined;
@@ -49,11 +55,16 @@ const part = constantFrom(
   '??',
   '{2}',
   '{0,3}',
+  '.{1,4}',
+  '[ab]{0,2}',
+  'k',
+  'σ',
+  '[à-ê]',
   '{1,}',
   '){2,4}',
 );
 const expression = array(part, { maxLength: 12 }).map((parts) => parts.join(''));
-const character = constantFrom('a', 'b', 'A', ' ', '_', '\n', 'é', '😀', '+');
+const character = constantFrom(...Array.from('aaabbA _\n+éÉëK\u212a\u212bΣςτ一😀😁'));
 const text = array(character, { maxLength: 12 }).map((parts) => parts.join(''));
 
 t.test('patterns match and find what re2js does, and their size is known in advance', (t) => {
@@ -101,11 +112,8 @@ t.test('a budget checks thousands of patterns, and a repeated one for nothing', 
 t.test('a typical pattern scans 3 MB of text, and one that needs minutes is aborted', (t) => {
   const length = 3 << 20;
   const random = Array.from({ length }, (_, i) => 'ab'[hash(i) & 1]).join('');
-  const isMatch = (pattern: string, text: string): boolean => {
-    const compiled = compilePattern(pattern, limitedSteps(10_000_000));
-    if (compiled.kind === 'invalid') throw new Error(compiled.message);
-    return compiled.matches(text, limitedSteps(10_000_000));
-  };
+  const isMatch = (pattern: string, text: string): boolean =>
+    compiledOf(pattern).matches(text, limitedSteps(10_000_000));
   t.equal(isMatch('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$', random), true);
   t.equal(isMatch('^([a-z]+)+$', `${random}!`), false);
   t.equal(isMatch('(x+x+)+y', 'x'.repeat(length)), false);
@@ -122,6 +130,88 @@ t.test('a typical pattern scans 3 MB of text, and one that needs minutes is abor
     StepsExceeded,
     'each search goes to the end of the text',
   );
+  t.end();
+});
+
+/** Texts that the pattern of a test accepts, with `length` of the characters each. */
+function textsOf(characters: readonly string[], count: number, length: number): string[] {
+  const at = (i: number): string => characters[hash(i) % characters.length] ?? '';
+  return Array.from({ length: count }, (_, text) =>
+    Array.from({ length }, (_, i) => at(text * length + i)).join(''),
+  );
+}
+
+const rangeOf = (first: number, count: number): string[] =>
+  Array.from({ length: count }, (_, i) => String.fromCodePoint(first + i));
+
+function compiledOf(pattern: string): CompiledPattern & { readonly kind: 'compiled' } {
+  const compiled = compilePattern(pattern, free);
+  if (compiled.kind === 'invalid') throw new Error(compiled.message);
+  return compiled;
+}
+
+t.test('a plain pattern accepts a full body of any script within the budget', (t) => {
+  const letters = [...rangeOf(0x41, 26), ...rangeOf(0x61, 26)];
+  const chinese = rangeOf(0x4e00, 20_000);
+  const bodyOf = (characters: readonly string[], rounds: number): string[] =>
+    Array<string[]>(rounds)
+      .fill(textsOf(characters, 50, 1000))
+      .flat();
+  const bodies = {
+    long: bodyOf(letters, 60),
+    chinese: bodyOf(chinese, 20),
+    mixed: bodyOf([...letters, ...rangeOf(0x430, 32), ...rangeOf(0x20000, 30)], 30),
+    short: Array<string>(750_000).fill('a'),
+  };
+  for (const pattern of [
+    '^.{1,1000}$',
+    '^[\\p{L}\\p{N} ]{1,1000}$',
+    '\\S{1,1000}$',
+    '(?i)^[^é]+$',
+  ]) {
+    const { matches } = compiledOf(pattern);
+    for (const [name, texts] of Object.entries(bodies)) {
+      const spend = limitedSteps(2_000_000);
+      const isAccepted = texts.every((text) => matches(text, spend));
+      t.ok(isAccepted, `${pattern}: ${name}`);
+    }
+  }
+  t.end();
+});
+
+t.test('a pattern with more states than the cache holds still gives the right verdicts', (t) => {
+  const pattern = '^.{1,400}/.{1,400}$';
+  const [{ matches }, peer] = [compiledOf(pattern), new RegExp(pattern, 'u')];
+  const texts = textsOf([...Array<string>(300).fill('a'), '/', '😀'], 500, 600);
+  const spend = limitedSteps(10_000_000);
+  const verdicts = texts.map((text) => matches(text, spend));
+  t.same(new Set(verdicts), new Set([true, false]));
+  t.ok(texts.every((text, i) => peer.test(text) === verdicts[i]));
+  t.end();
+});
+
+t.test('characters are told apart by case folding, and by hundreds of sets', (t) => {
+  const isMatch = (pattern: string, texts: string): boolean[] =>
+    Array.from(texts, (text) => compiledOf(pattern).matches(text, free));
+  t.same(isMatch('(?i)^k$', '\u2129\u212a\u212bKl'), [false, true, false, true, false]);
+  t.same(isMatch('(?i)^σ$', 'ΡΣΤρςτ'), [false, true, false, false, true, false]);
+  const words = rangeOf(0x4e00, 300).map((character) => `${character}!`);
+  const { matches } = compiledOf(`^(${words.join('|')})$`);
+  t.ok(words.every((word) => matches(word, free)));
+  t.notOk(['\u4dff!', '\u4f2c!', '一?'].some((word) => matches(word, free)));
+  t.end();
+});
+
+t.test('a Unicode class is charged where it is written, not where it is repeated', (t) => {
+  const many = Array.from({ length: 7000 }, (_, i) => `[\\pL${i}]`).join('');
+  t.throws(() => compilePattern(many, limitedSteps(10_000_000)), StepsExceeded);
+  t.throws(() => patternProblem(many, limitedSteps(10_000_000)), StepsExceeded);
+  t.equal(compilePattern('^[\\pL\\pZ\\pN_]{0,1000}$', limitedSteps(200_000)).kind, 'compiled');
+  t.end();
+});
+
+t.test('an anchored search ends at the first character that fails it', (t) => {
+  t.notOk(compiledOf('(^[0-9]+)$').matches('a'.repeat(100_000), limitedSteps(100)));
   t.end();
 });
 

@@ -5,7 +5,8 @@
  */
 import { LRUCache } from '../../base/bundled/lru-cache';
 import { RE2JS, RE2JSSyntaxException, RE2Set } from '../../base/bundled/re2js';
-import { PatternProgram, type CompiledProgram, type SpendSteps } from './pattern-program';
+import type { CompiledProgram } from './pattern-instructions';
+import { PatternProgram, type SpendSteps } from './pattern-program';
 import { patternSize } from './pattern-size';
 
 /** Thrown when a search exceeds its step budget. */
@@ -41,6 +42,8 @@ const SIZE_MAX = 10_000;
 const COMPILE_STEPS = 100;
 /** Steps charged for parsing one instruction. */
 const PARSE_STEPS = 10;
+/** A class such as `\p{L}` has hundreds of ranges, and takes as long as this many instructions. */
+const UNICODE_CLASS_SIZE = 150;
 const TOO_LARGE = 'error parsing regexp: expression too large';
 
 /** The patterns that have passed {@link patternProblem}. This holds those of the largest CRD. */
@@ -65,12 +68,13 @@ export function compilePattern(pattern: string, spend: SpendSteps): CompiledPatt
   if (found !== undefined) return found;
   const size = patternSize(pattern);
   if (size > SIZE_MAX) return { kind: 'invalid', message: TOO_LARGE };
-  spend(size * COMPILE_STEPS);
+  const weight = size + classesWeight(pattern);
+  spend(weight * COMPILE_STEPS);
   const compiled = compile(pattern);
-  knownSize += size;
+  knownSize += weight;
   if (knownSize > KNOWN_SIZE_MAX) {
     known.clear();
-    knownSize = size;
+    knownSize = weight;
   }
   known.set(pattern, compiled);
   return compiled;
@@ -78,7 +82,8 @@ export function compilePattern(pattern: string, spend: SpendSteps): CompiledPatt
 
 /** Compiles ahead of the first search, which is then not charged, as far as the cache has room. */
 export function preparePattern(pattern: string): void {
-  if (knownSize + patternSize(pattern) <= KNOWN_SIZE_MAX) compilePattern(pattern, () => undefined);
+  const weight = patternSize(pattern) + classesWeight(pattern);
+  if (knownSize + weight <= KNOWN_SIZE_MAX) compilePattern(pattern, () => undefined);
 }
 
 /** Go's error message for an invalid expression. The check costs a tenth of a compilation. */
@@ -86,7 +91,7 @@ export function patternProblem(pattern: string, spend?: SpendSteps): string | un
   if (valid.has(pattern)) return undefined;
   const size = patternSize(pattern);
   if (size > SIZE_MAX) return TOO_LARGE;
-  spend?.(size * PARSE_STEPS);
+  spend?.((size + classesWeight(pattern)) * PARSE_STEPS);
   try {
     // A set parses at once, and compiles only for its first search.
     new RE2Set().add(pattern);
@@ -96,6 +101,11 @@ export function patternProblem(pattern: string, spend?: SpendSteps): string | un
   }
   valid.set(pattern, true);
   return undefined;
+}
+
+/** What a pattern's Unicode classes add to its size. A repetition shares its class. */
+function classesWeight(pattern: string): number {
+  return UNICODE_CLASS_SIZE * (pattern.match(/\\p/gi)?.length ?? 0);
 }
 
 function compile(pattern: string): CompiledPattern {
