@@ -112,10 +112,9 @@ export function checkNumber(
     const text = `Checked value must be of type integer with format int32 in ${place.name}`;
     addWithoutField(findings, place.prefix, () => text);
   }
+  // Kubernetes truncates these for an integer, and so lets 0 pass a minimum of 0.5.
+  const { multipleOf, minimum, maximum } = schema;
   const { exclusiveMaximum = false, exclusiveMinimum = false } = schema;
-  const multipleOf = limitFor(value, schema.multipleOf);
-  const minimum = limitFor(value, schema.minimum);
-  const maximum = limitFor(value, schema.maximum);
   if (multipleOf !== undefined && multipleOf <= 0) {
     addFactorFault(findings, place, multipleOf);
   } else if (multipleOf !== undefined && !isMultiple(number, multipleOf)) {
@@ -157,12 +156,6 @@ function hasNumbers(types: readonly string[]): boolean {
 
 function isWhole(value: Json): boolean {
   return value instanceof JsonNumber || Number.isSafeInteger(value);
-}
-
-/** Kubernetes compares an integer with the integer part of a bound or a factor. */
-function limitFor(value: Json, limit: number | undefined): number | undefined {
-  // Adding zero turns -0 into 0.
-  return limit !== undefined && isWhole(value) ? Math.trunc(limit) + 0 : limit;
 }
 
 function isInt32(value: number): boolean {

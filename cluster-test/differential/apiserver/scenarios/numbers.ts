@@ -1,5 +1,4 @@
-/** Kubernetes compares an integer with the integer part of a schema's bound or factor. */
-import type { JsonObject } from '../../../../apiserver/machinery/object';
+/** Numbers that are written with a point, under a schema's fractional bound or factor. */
 import type { Step, Suite } from '../cases/case';
 import { casesOf, post, thing, things } from './steps';
 
@@ -10,8 +9,11 @@ const properties = {
 };
 const openAPIV3Schema = { type: 'object', properties: { spec: { type: 'object', properties } } };
 
-const create = (spec: JsonObject, expect: RegExp): Step =>
-  post(`${things('v1')}?dryRun=All`, thing('v1', 'a', spec), expect);
+/** The body is text, because `JSON.stringify` would write `3.0` as `3`. */
+function create(field: string, number: string, expect: RegExp): Step {
+  const body = JSON.stringify(thing('v1', 'a', { [field]: '#' })).replace('"#"', number);
+  return post(`${things('v1')}?dryRun=All`, body, expect);
+}
 
 export const NUMBER_SUITE: Suite = {
   name: 'numbers',
@@ -29,18 +31,15 @@ export const NUMBER_SUITE: Suite = {
   ],
   cases: casesOf('numbers', {
     'a fractional factor': [
-      create(
-        { tenths: 3 },
-        /^422 .*factor MultipleOf declared for spec.tenths must be positive: 0/,
-      ),
-      create({ tenths: 0.3 }, /^201/),
-      create({ steps: 5 }, /^422 .*should be a multiple of 2"/),
-      create({ steps: 4 }, /^201/),
+      create('tenths', '3.0', /^201/),
+      create('tenths', '0.3', /^201/),
+      create('steps', '5.0', /^201/),
+      create('steps', '4.0', /^422 .*should be a multiple of 2.5"/),
     ],
     'a fractional bound': [
-      create({ bounded: 0 }, /^201/),
-      create({ bounded: 1 }, /^422 .*should be less than 1"/),
-      create({ bounded: 1.25 }, /^201/),
+      create('bounded', '0.0', /^422 .*should be greater than or equal to 0.5"/),
+      create('bounded', '1.0', /^201/),
+      create('bounded', '1.5', /^422 .*should be less than 1.5"/),
     ],
   }),
 };
