@@ -12,8 +12,13 @@ export type AuthenticationResult =
       /** Set for a token that can end: its expiry on the wall clock, or else `Infinity`. */
       readonly expiresMs?: number;
     }
-  /** The reason appears in a TokenReview and in the log; a 401 never reveals it. */
-  | { readonly kind: 'rejected'; readonly reason?: string }
+  | {
+      readonly kind: 'rejected';
+      /** Appears in a TokenReview and in the log; a 401 never reveals it. */
+      readonly reason?: string;
+      /** Set if a webhook gave no verdict, so that the credential may still be good. */
+      readonly isUndecided?: true;
+    }
   | { readonly kind: 'notMine' };
 
 /** The shared result of an authenticator that does not recognise the credential. */

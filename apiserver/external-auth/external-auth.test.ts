@@ -232,6 +232,29 @@ t.test('the token webhook is cached, retried, and asked after the providers', as
   t.equal(await who('one-more'), 'too many calls wait for the webhook');
 });
 
+t.test('a watch outlasts an outage of the token webhook, but not a verdict (K67)', async (t) => {
+  const { clock, remote, authenticator, sign } = world();
+  const api = await startTestApi(t, { clock, authenticators: () => [authenticator] });
+  const maps = '/api/v1/namespaces/default/configmaps';
+  const as = (token: string) => ({ headers: { authorization: `Bearer ${token}` } });
+  const watchAs = (token: string) => api.watch(`${maps}?watch=1&timeoutSeconds=9999`, as(token));
+  remote.review = () => Promise.resolve({ authenticated: true, user: { username: 'w' } });
+  const exp = clock.wallMs() / 1000 + 3600;
+  const [kept, lockedOut] = [await watchAs('t'), await watchAs(await sign({ exp }))];
+
+  remote.review = () => Promise.reject(new WebhookError('connection refused'));
+  authenticator.use(configOf(`${USERNAME}, userValidationRules: [{expression: "false"}]`));
+  clock.advance(10_000);
+  t.ok(await lockedOut.ended(), "the provider's verdict needs no webhook");
+  t.equal((await api.call('GET', maps, as('t'))).status, 401);
+  await api.post(maps, { metadata: { name: 'a' } });
+  t.equal((await kept.next()).object.metadata.name, 'a');
+
+  remote.review = () => Promise.resolve({ authenticated: false });
+  clock.advance(10_000);
+  t.ok(await kept.ended());
+});
+
 t.test("one user's reviews leave the authorization webhook room for others", async (t) => {
   const { remote, hook } = world();
   const api = await startTestApi(t, {

@@ -68,6 +68,6 @@ export class ExternalAuthenticator implements Authenticator {
       this.#loggedMs = clock.monotonicMs();
       logger.warn('rejected a bearer token', { reason });
     }
-    return { kind: 'rejected', reason };
+    return first.kind === 'rejected' ? { kind: 'rejected', reason } : second;
   }
 }

@@ -25,7 +25,9 @@ export class TokenWebhook {
     own: readonly string[],
   ): Promise<AuthenticationResult> {
     const outcome = await this.#webhook.review({ token, audiences: wanted });
-    if ('failure' in outcome) return { kind: 'rejected', reason: outcome.failure };
+    if ('failure' in outcome) {
+      return { kind: 'rejected', reason: outcome.failure, isUndecided: true };
+    }
     const { result } = outcome;
     if (result.kind !== 'user') return result;
     const audiences = wanted.filter((each) => (result.audiences ?? own).includes(each));

@@ -8,6 +8,7 @@ import {
   identify,
   impersonationOf,
   WELL_KNOWN,
+  type AuthenticationResult,
   type Authenticator,
   type Authorizer,
   type UserInfo,
@@ -50,10 +51,7 @@ export async function whileAccessLasts(
       wait();
       isRevoked(parts.authorizer, context, caller).then((isSo) => isSo && end(), end);
       if (expiresMs === undefined) return;
-      // A token that cannot be checked would not open a new request either.
-      identify(request, parts.authenticators).then(({ kind }) => {
-        if (kind !== 'user') end();
-      }, end);
+      identify(request, parts.authenticators).then((result) => isWithdrawn(result) && end(), end);
     });
   signal.addEventListener('abort', () => cancel?.(), { once: true });
   context.signal = signal;
@@ -70,6 +68,11 @@ export async function whileAccessLasts(
     end();
     throw error;
   }
+}
+
+/** Whether the token was found to be invalid. A webhook's outage must not end every session. */
+function isWithdrawn(result: AuthenticationResult): boolean {
+  return result.kind === 'rejected' ? result.isUndecided !== true : result.kind === 'notMine';
 }
 
 /** Whether the request would be denied now. A webhook's outage must not end every watch. */
