@@ -250,7 +250,7 @@ t.test('the files of etcd', { skip: whyUnusable('etcd') ?? false }, async (t) =>
       '-w',
       'json',
     ];
-    t.match((await command(...etcdutl)).stdout, /default\.etcd.keelson .* revision \d{16}\./);
+    t.match((await command(...etcdutl)).stdout, /default\.etcd.keelson .* revision \d{14}\./);
     t.match((await command('--name=m1')).stdout, /keelson etcd --data-dir m1\.etcd\n/);
     t.same(readdirSync(join(cwd, 'm1.etcd')), ['keelson']);
   });
@@ -387,7 +387,7 @@ t.test('a full etcd with 64 KiB pages', { skip: whyUnusable('etcd') ?? false }, 
   etcdctl('', 'snapshot', 'save', file);
   t.equal(readFileSync(file).readUInt32LE(24), 65_536);
   const { stdout, stderr } = await restore(file);
-  t.match(stdout, /with 1 keys at revision \d{16}.\n.*auth: disabled. The Kubernetes API checks/);
+  t.match(stdout, /with 1 keys at revision \d{14}.\n.*auth: disabled. The Kubernetes API checks/);
   t.match(stdout, '(replicas: 1)', 'as many as etcd had members');
   t.match(stderr, /^Warning: etcd had the alarm NOSPACE on member \w+.*browse a Kubernetes/s);
 });

@@ -8,6 +8,7 @@ import { CommandError } from '../../base/failure';
 import { makeDirectory, move } from '../../base/files/durable';
 import type { OnProgress } from '../file/progress';
 import { openSnapshotFile, verifiedDigest } from '../file/snapshot-file';
+import { revisionAtTime } from '../../store/first-revision';
 import type { LogMarks } from '../../store/founding';
 import { backupFiles, backupName, readBackup } from '../read/backup-files';
 import type { BackupContent, BackupFile } from '../read/backup-files';
@@ -125,8 +126,9 @@ export class BackupDirectory {
     const files = await backupFiles(directory);
     const other = files.findLast((each) => !each.isPartial && each.owner !== owner);
     if (other === undefined) return;
-    // Only a restore after that backup gives such a revision: it is the time in microseconds.
-    if ((await this.#options.revision()) >= other.timeMs * 1000) return;
+    const revision = await this.#options.revision();
+    // Only a restore after that backup gives such a revision.
+    if (revision >= revisionAtTime(other.timeMs, revision)) return;
     warn(
       `this cluster has no backup yet, but ${other.path} is one of another. If this one has ` +
         'started empty by mistake, stop it, and mount its volume or restore that file',

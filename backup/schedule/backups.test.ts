@@ -5,6 +5,7 @@ import { statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
+import { revisionAtTime } from '../../store/first-revision';
 import { CommandError } from '../../base/failure';
 import type { Clock } from '../../base/ports/clock';
 import { ManualClock } from '../../base/test-support/manual-clock';
@@ -234,7 +235,7 @@ t.test("a new cluster of up warns of another's backups, unless it has data", asy
   await files.list(NOON);
   await writeSnapshot(join(bench.directory, named('100000', 'lost')));
   await bench.files().list(NOON);
-  bench.revision = NOON * 1000;
+  bench.revision = revisionAtTime(NOON, 0);
   await files.list(NOON);
   t.same(bench.lines, [], 'neither another form nor a restored cluster warns');
   bench.revision = 200;

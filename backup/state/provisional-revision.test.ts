@@ -11,6 +11,7 @@ import { StateStore } from '../../store/state';
 import { SimReplicas, type SimMember } from '../../store/test-support/sim-replicas';
 import { Applier } from '../../store/replica/applier';
 import { encodeFencedCommand } from '../../store/replica/proposals/fenced-command';
+import { revisionAtTime } from '../../store/first-revision';
 import { markProvisional } from '../../store/replica/recovery/provisional-revision';
 
 const clusterId = '00000000000000c1';
@@ -58,19 +59,19 @@ async function setUp(seed: string) {
       await simulator.runUntilSettled(restoreOne(member));
     }
   };
-  const nowUs = (): number => Math.floor(simulator.process('clock').clock.wallMs()) * 1000;
+  const byTime = (): number => revisionAtTime(simulator.process('clock').clock.wallMs(), 0);
   const revisions = async () => (await cluster.statuses()).map(({ revision }) => revision);
-  return { cluster, simulator, members, put, restore, nowUs, revisions };
+  return { cluster, simulator, members, put, restore, byTime, revisions };
 }
 
 t.test('a second restore repeats no revision, even for calls that await the leader', async (t) => {
-  const { cluster, simulator, members, put, restore, nowUs, revisions } = await setUp('twice');
+  const { cluster, simulator, members, put, restore, byTime, revisions } = await setUp('twice');
   const [a, b, c] = members;
   let last = 0;
   for (const round of ['first', 'second']) {
     await restore();
-    const startUs = nowUs();
-    t.ok(startUs > last);
+    const atStart = byTime();
+    t.ok(atStart > last);
     await cluster.start(a);
     await cluster.start(b);
     const ends: unknown[] = [];
@@ -78,7 +79,7 @@ t.test('a second restore repeats no revision, even for calls that await the lead
     a.replica!.kv.openWatch(ALL, Math.max(last, PROVISIONAL) as Revision, sink);
     const early = [a, b].flatMap((each) => [put(each, 'new'), each.replica!.kv.currentRevision()]);
     const seen = await simulator.runUntilSettled(Promise.all(early));
-    t.ok(Math.min(...seen) >= startUs, `a majority suffices for the ${round}`);
+    t.ok(Math.min(...seen) >= atStart, `a majority suffices for the ${round}`);
     t.match(ends, [{ code: 'STORE_COMPACTED' }], 'a watch of the lost cluster ends');
     await cluster.start(c);
     last = await simulator.runUntilSettled(put(c, 'late'));
@@ -90,23 +91,23 @@ t.test('a second restore repeats no revision, even for calls that await the lead
 });
 
 t.test('a serializable read waits for the raise, and fails without a quorum', async (t) => {
-  const { cluster, simulator, members, restore, nowUs } = await setUp('serializable');
+  const { cluster, simulator, members, restore, byTime } = await setUp('serializable');
   const [a, b] = members;
   const read = () => simulator.runUntilSettled(a.replica!.kv.list(ALL, { serializable: true }));
   await restore();
-  const startUs = nowUs();
+  const atStart = byTime();
   await cluster.start(a);
   await t.rejects(read(), { code: 'RAFT_NO_LEADER' });
   cluster.kill(a);
   for (const member of [a, b]) await cluster.start(member);
-  t.ok((await read()).revision >= startUs);
+  t.ok((await read()).revision >= atStart);
 });
 
 t.test('members agree on one raise, whenever their power fails', async (t) => {
-  const { cluster, simulator, members, put, restore, nowUs, revisions } = await setUp('crashes');
+  const { cluster, simulator, members, put, restore, byTime, revisions } = await setUp('crashes');
   for (let afterMs = 0; afterMs < 18; afterMs += 3) {
     await restore();
-    const startUs = nowUs();
+    const atStart = byTime();
     await cluster.startAll();
     const leads = ({ replica }: SimMember): boolean => replica!.knowsLeader;
     while (!members.some(leads)) await simulator.runFor(1);
@@ -118,7 +119,7 @@ t.test('members agree on one raise, whenever their power fails', async (t) => {
     await cluster.startAll();
     const second = await simulator.runUntilSettled(put(members[1], 'new'));
     await simulator.runFor(200);
-    t.ok(first > startUs);
+    t.ok(first > atStart);
     t.strictSame([second, ...(await revisions())], Array(4).fill(first + 1));
   }
   t.strictSame(cluster.failures, []);

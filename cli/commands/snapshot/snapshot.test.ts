@@ -33,6 +33,7 @@ import {
   readState,
   writeSnapshotFile,
 } from '../../../backup/file/snapshot-file';
+import { revisionAtTime } from '../../../store/first-revision';
 import { runMemberRestore, runSnapshotRestore } from './restore';
 import { runVerify } from '../verify/verify';
 
@@ -204,7 +205,7 @@ t.test(
       const beforeMs = Date.now();
       const first = await restored(run);
       const second = await restored(run);
-      t.ok(first.revision >= beforeMs * 1000 && second.revision > first.revision);
+      t.ok(first.revision >= revisionAtTime(beforeMs, 0) && second.revision > first.revision);
       t.not(second.clusterId, first.clusterId);
       t.match(first, { hasHistory: false, isProvisional: false });
       t.match(await restored(run, { bumpRevision: 0 }), { revision: 51, hasHistory: true });

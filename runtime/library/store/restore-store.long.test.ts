@@ -11,6 +11,7 @@ import {
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Revision } from '../../../store';
+import { revisionAtTime } from '../../../store/first-revision';
 import { Auth } from '../../../store/etcd/proto';
 import { etcdCaller, planMembers, startMember } from '../../replica/test-support/real-members';
 import { connectStore, openStore, restoreStore, type OpenedStore } from '../../store-entry';
@@ -92,7 +93,7 @@ for (const hasTls of [false, true]) {
       await t.rejects(openStore(all[0]), /holds no store.*restoreStore/);
 
       const restoredAt = new Date();
-      const revision = restoredAt.getTime() * 1000;
+      const revision = revisionAtTime(restoredAt.getTime(), 0);
       const results = await Promise.all(
         all.map((options) => restoreStore(backup, options, { restoredAt })),
       );

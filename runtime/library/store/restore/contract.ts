@@ -9,7 +9,7 @@ export interface RestoreStoreOptions {
    */
   readonly restoredAt?: Date | undefined;
   /**
-   * Continues this far above the backup's revision, and not at `restoredAt` in microseconds.
+   * Continues this far above the backup's revision, and not at the one that `restoredAt` gives.
    * Revisions and fencing numbers may then repeat. With 0, the history is kept. All members need
    * the same value.
    */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { CommandError } from '../../../../base/failure';
 import { raftError } from '../../../../raft';
 import { storeError } from '../../../../store';
+import { revisionAtTime } from '../../../../store/first-revision';
 import type { RestorePlan } from '../../../../backup/state/restore';
 import { restoreInto, writeMember, type NewMember } from '../../../../backup/restore/restore';
 import { memberIdOf } from '../../../../setup/data-dir/data-directory';
@@ -62,12 +63,12 @@ async function restoreMember(task: RestoreTask, signal: AbortSignal): Promise<Re
   return { clusterId, revision: first, keys, warnings };
 }
 
-/** The revision is the time, unless that is not above the backup's revision. */
+/** The revision follows from the time, unless that is not above the backup's revision. */
 function requireCurrentTime(task: RestoreTask, plan: RestorePlan): void {
-  const revision = task.restoredAtMs * 1000;
+  const revision = revisionAtTime(task.restoredAtMs, plan.revision);
   if (task.bumpRevision !== undefined || plan.revision === revision) return;
   throw new CommandError(
-    `The revision of ${task.path} is not below "restoredAt" in microseconds (${revision}). ` +
+    `The revision of ${task.path} is not below the one that "restoredAt" gives (${revision}). ` +
       'Pass the current time, or else "bumpRevision".',
   );
 }
