@@ -123,9 +123,9 @@ export interface ApiServerOptions extends FeatureSettings {
   /** Encrypts the configured resources before they are stored (K78). */
   readonly encryption?: Encryption;
   /**
-   * Built-in objects that cannot be decoded fail `/readyz` (K81). With `reject` they also fail
-   * `start`; with `allow` only the requests that read them. `report` is `reject` for those that
-   * the encryption configuration cannot read, and `allow` for the others.
+   * A built-in object that cannot be decoded fails the requests that read it (K81). If the cause is
+   * a missing encryption key, it also fails `/readyz`, and with `report` also `start`. With `reject`
+   * every such object fails both, and with `allow` none does.
    */
   readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
   /** The audit log, with its policy of which requests to record. */

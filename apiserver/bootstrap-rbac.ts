@@ -12,7 +12,7 @@ import {
   type Change,
 } from './auth';
 import { objectsFor, type FeatureGates } from './features';
-import type { Loopback } from './loopback';
+import { DECODABLE, type Loopback } from './loopback';
 import type { KubernetesObject } from './machinery/object';
 import { isApiError } from './machinery/status';
 
@@ -63,7 +63,12 @@ async function reconcile(
 ): Promise<void> {
   const { loopback, path, signal } = collection;
   for (let round = 1; round <= ROUNDS_MAX; round++) {
-    const list = await loopback.send({ method: 'GET', path, signal: AbortSignal.any([signal]) });
+    const list = await loopback.send({
+      method: 'GET',
+      path,
+      query: DECODABLE,
+      signal: AbortSignal.any([signal]),
+    });
     const { items } = list as unknown as { readonly items: readonly KubernetesObject[] };
     const existing = new Map(items.map((item) => [item.metadata.name, item]));
     const changes = wanted

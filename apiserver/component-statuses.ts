@@ -55,6 +55,10 @@ export class ComponentStatuses implements Storage {
     return Promise.reject(methodNotAllowed());
   }
 
+  deleteUndecodable(): Promise<boolean> {
+    return Promise.resolve(false);
+  }
+
   watch(): Promise<never> {
     return Promise.reject(methodNotAllowed());
   }

@@ -205,3 +205,9 @@ async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
     }
   }
 }
+
+/**
+ * The query of a list or watch that goes on without undecodable values. A list names their keys in
+ * `metadata.omitted`. Only the server's own requests may ask for that (K81).
+ */
+export const DECODABLE = { decodable: 'true' } as const;

@@ -14,8 +14,8 @@ const NAMED_MAX = 5;
 
 /** Whether a failure is an undecodable object with which the server is still ready. */
 export function isTolerated(message: string, policy: UndecodablePolicy): boolean {
-  if (!isDecodeFailure(message)) return false;
-  return policy === 'allow' || (policy === 'report' && !isDecryptFailure(message));
+  if (!isDecodeFailure(message) || policy === 'reject') return false;
+  return policy === 'allow' || !isDecryptFailure(message);
 }
 
 /** Throws or logs, as the options say. Call it once the caches are filled, before any write. */

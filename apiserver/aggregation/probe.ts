@@ -5,7 +5,7 @@ import { textAt, valueAt } from '../machinery/fields';
 import type { GroupResource, Json, JsonObject, KubernetesObject } from '../machinery/object';
 import { isApiError } from '../machinery/status';
 import { SIMULATED_REASON } from '../registry';
-import { wholeList, type Storage } from '../storage';
+import { decodableList, type Storage } from '../storage';
 import { NoProcessError, type ServiceReference, type ServiceResolver } from '../webhook';
 import type { Backend } from './api-service';
 import { PASSED, serviceProblem, unavailable, type Availability } from './availability';
@@ -74,7 +74,7 @@ async function checkService(
   if (services.configuredAddress(reference) !== undefined) return undefined;
   const { namespace, name } = reference;
   const service = await storageOf(SERVICES).get(`${namespace}/${name}`, { kind: 'any' }, signal);
-  const request = { ...wholeList({ kind: 'any' }, namespace), signal };
+  const request = { ...decodableList({ kind: 'any' }, namespace), signal };
   const { items } = await storageOf(ENDPOINT_SLICES).list(request);
   const slices = items.map(({ object }) => object).filter((each) => serviceNameOf(each) === name);
   const problem = serviceProblem(reference, service?.object, slices);

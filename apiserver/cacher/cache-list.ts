@@ -21,11 +21,17 @@ export function startPathOf(
   return scopePrefix(request.scope) + start;
 }
 
+interface PageFacts {
+  readonly revision: Revision;
+  readonly omitted: readonly string[];
+  readonly isNamespaced: boolean;
+}
+
 /** Builds one page of the state at `revision`, with its continue token and remaining count. */
 export function pageOf(
   request: ListRequest,
   { objects, remaining }: Found,
-  { revision, isNamespaced }: { readonly revision: Revision; readonly isNamespaced: boolean },
+  { revision, omitted, isNamespaced }: PageFacts,
 ): StoredList {
   const { scope, predicate } = request;
   const last = objects.at(-1);
@@ -34,6 +40,7 @@ export function pageOf(
   return {
     resourceVersion: resourceVersionOf(revision),
     items: objects,
+    omitted,
     continueToken: hasMore ? continueAfter(revision, last.path, scopePrefix(scope)) : undefined,
     remainingItemCount: hasMore && predicate.isEverything ? remaining : undefined,
   };

@@ -269,6 +269,10 @@ export class Cacher implements Storage {
     return this.#storage.delete(path, preconditions, validate, options, this.#guess(path));
   }
 
+  deleteUndecodable(path: string, options: Pick<WriteOptions, 'dryRun'>): Promise<boolean> {
+    return this.#storage.deleteUndecodable(path, options);
+  }
+
   async watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
     if (request.trace !== undefined) request.trace.servedFrom = 'cache';
     if (!this.isReady()) throw notReady();
@@ -296,8 +300,9 @@ export class Cacher implements Storage {
     const { scope, predicate } = request;
     const startPath = startPathOf(request, position);
     const isExact = request.freshness.kind === 'exact';
+    const omitted = this.#cache.omittedFrom(request);
     const selecting = this.#cache.select({ scope, predicate, startPath, limit, isExact });
-    return this.#page(request, selecting, this.#cache.revision);
+    return this.#page(request, selecting, { revision: this.#cache.revision, omitted });
   }
 
   /** A list of the state at `revision`, from history or else from the store (K22). */
@@ -310,16 +315,22 @@ export class Cacher implements Storage {
     const { scope, predicate, limit } = request;
     if (revision === this.#cache.revision) return this.#listPresent(request, position, limit);
     const startPath = startPathOf(request, position);
+    const omitted = this.#cache.omittedFrom(request);
     const selecting = this.#cache.selectPast({ scope, predicate, startPath, limit }, revision);
-    return selecting ? this.#page(request, selecting, revision) : this.#storage.list(request);
+    if (selecting === undefined) return this.#storage.list(request);
+    return this.#page(request, selecting, { revision, omitted });
   }
 
   /** Builds a page, starting at once: admission lists for most writes, and must not wait a turn. */
-  #page(request: ListRequest, selecting: Work<Found>, revision: Revision): Eventual<StoredList> {
+  #page(
+    request: ListRequest,
+    selecting: Work<Found>,
+    { revision, omitted }: { readonly revision: Revision; readonly omitted: readonly string[] },
+  ): Eventual<StoredList> {
     const { parts } = this.#storage;
     return andThen(startNow(flowOf(parts, request), selecting, request.signal), (found) => {
       this.#countList(found.index, found.fetched, found.objects.length);
-      return pageOf(request, found, { revision, isNamespaced: parts.isNamespaced });
+      return pageOf(request, found, { revision, omitted, isNamespaced: parts.isNamespaced });
     });
   }
 

@@ -10,13 +10,13 @@ import type { Clock } from '../../base/ports/clock';
 import type { KeyValue, Revision, WatchEvent as KvEvent } from '../../store/index';
 import { isApiError, type ApiError } from '../machinery/status';
 import {
-  decodePair,
   isDecryptFailure,
   isInScope,
   SharedParts,
+  tryDecodePair,
   type EncodedObject,
   type KvResource,
-  type Scope,
+  type ListRequest,
 } from '../storage/index';
 import { CacheEntry, FieldSchema } from './cache-entry';
 import { ChangeEvent } from './change-event';
@@ -44,10 +44,15 @@ export interface DecodeFailure {
   readonly needsKey: boolean;
 }
 
-/** The result of a batch: changes for the watchers, and values that could not be decoded. */
+/** The result of a batch: changes for the watchers, and undecodable values that came or went. */
 export interface Processed {
   readonly events: readonly ChangeEvent[];
-  readonly failures: readonly { readonly path: string; readonly error: ApiError }[];
+  readonly failures: readonly Failure[];
+}
+
+interface Failure {
+  readonly path: string;
+  readonly error: ApiError;
 }
 
 /** Objects, history and revision of one resource. */
@@ -133,11 +138,8 @@ export class WatchCache {
     return this.#store.get(path);
   }
 
-  /**
-   * Selects from the state at this call. Throws a 500 if the scope has an undecodable value (K81).
-   */
+  /** Selects from the decodable objects at this call. Ask {@link omittedFrom} for the others. */
   select(selection: Selection): Work<Found> {
-    this.checkDecodable(selection.scope);
     return this.#store.select(selection);
   }
 
@@ -148,7 +150,6 @@ export class WatchCache {
 
   /** Selects objects at a past revision; undefined if the history cannot reconstruct it (K22). */
   selectPast(selection: Selection, revision: Revision): Work<Found> | undefined {
-    this.checkDecodable(selection.scope);
     const then = this.#history.undo(revision, this.#limits.exactUndoEventsMax);
     return then && selectPast(this.#store.snapshot(), then, selection);
   }
@@ -187,7 +188,7 @@ export class WatchCache {
   /** Applies the events of one or more whole revisions. The caller dispatches the result. */
   process(events: readonly KvEvent[]): Processed {
     const changes: ChangeEvent[] = [];
-    const failures: { path: string; error: ApiError }[] = [];
+    const failures: Failure[] = [];
     for (const event of events) {
       const { modRevision } = event.keyValue;
       assert(modRevision > this.#revision, 'a watch delivers each revision once', {
@@ -233,20 +234,23 @@ export class WatchCache {
     this.#advanced.notify();
   }
 
-  #change(event: KvEvent, failures: { path: string; error: ApiError }[]): ChangeEvent | undefined {
+  #change(event: KvEvent, failures: Failure[]): ChangeEvent | undefined {
     const { keyValue } = event;
     const path = this.#resource.keys.pathOf(keyValue.key);
     const revision = keyValue.modRevision;
+    const before = this.#undecodable.get(path);
     this.#undecodable.delete(path);
+    if (before !== undefined && event.kind === 'delete') {
+      this.#skip(revision, { path, error: before.error }, failures);
+      return undefined;
+    }
     let current: CacheEntry | undefined;
     if (event.kind === 'put') {
       const decoded = this.#decode(keyValue);
       if (!(decoded instanceof CacheEntry)) {
         this.#undecodable.set(path, { pair: keyValue, error: decoded });
         this.#store.delete(path);
-        // This change cannot be delivered, so no watch may resume from before it.
-        this.#history.forget(revision);
-        failures.push({ path, error: decoded });
+        this.#skip(revision, { path, error: decoded }, failures);
         return undefined;
       }
       current = decoded;
@@ -254,6 +258,12 @@ export class WatchCache {
     const previous = current === undefined ? this.#store.delete(path) : this.#store.set(current);
     if (current === undefined && previous === undefined) return undefined;
     return new ChangeEvent({ path, revision, current, previous, atMs: this.#clock.monotonicMs() });
+  }
+
+  /** No event can tell of this change, so no watch may resume from before it. */
+  #skip(revision: Revision, failure: Failure, failures: Failure[]): void {
+    this.#history.forget(revision);
+    failures.push(failure);
   }
 
   /**
@@ -264,19 +274,19 @@ export class WatchCache {
   }
 
   #decode(pair: KeyValue, resource = this.#resource): CacheEntry | ApiError {
-    try {
-      const { encoded, parsed } = decodePair(resource, pair, this.#shared);
-      return new CacheEntry(encoded, parsed, this.#schema);
-    } catch (error) {
-      if (!isApiError(error)) throw error;
-      return error;
-    }
+    const decoded = tryDecodePair(resource, pair, this.#shared);
+    if (isApiError(decoded)) return decoded;
+    return new CacheEntry(decoded.encoded, decoded.parsed, this.#schema);
   }
 
-  /** Throws a 500 if a value in the scope is undecodable (K81). */
-  checkDecodable(scope: Scope): void {
+  /** The undecodable paths in a read's scope. Throws a 500 unless it may omit them (K81). */
+  omittedFrom(request: Pick<ListRequest, 'scope' | 'omitsUndecodable'>): readonly string[] {
+    const omitted: string[] = [];
     for (const [path, { error }] of this.#undecodable) {
-      if (isInScope(path, scope)) throw error;
+      if (!isInScope(path, request.scope)) continue;
+      if (request.omitsUndecodable !== true) throw error;
+      omitted.push(path);
     }
+    return omitted;
   }
 }

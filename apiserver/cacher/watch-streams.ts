@@ -14,6 +14,7 @@ import {
   flowOf,
   followedBy,
   isInScope,
+  omissionsChanged,
   resourceVersionOf,
   revisionOf,
   type Freshness,
@@ -207,7 +208,7 @@ export class WatchStreams {
   #begin(request: WatchRequest): Beginning {
     const { start, scope, predicate } = request;
     const { cache } = this.#parts;
-    cache.checkDecodable(scope);
+    cache.omittedFrom(request);
     switch (start.kind) {
       case 'initialState': {
         const initial = cache.select({ scope, predicate, startPath: undefined, limit: 0 });
@@ -254,7 +255,7 @@ export class WatchStreams {
     for (const watcher of this.#dispatcher.watchers()) {
       if (!isInScope(path, watcher.request.scope)) continue;
       this.#dispatcher.remove(watcher);
-      watcher.end(error);
+      watcher.end(watcher.request.omitsUndecodable === true ? omissionsChanged() : error);
     }
   }
 }

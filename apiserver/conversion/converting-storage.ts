@@ -135,6 +135,10 @@ export class ConvertingStorage implements Storage {
     return objectAtRevision(converted.object, deleted, this.#reader.conversion.format);
   }
 
+  deleteUndecodable(path: string, options: Pick<WriteOptions, 'dryRun'>): Promise<boolean> {
+    return this.#storage.deleteUndecodable(path, options);
+  }
+
   watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {
     const { signal, end } = childSignal(request.signal);
     if (!signal.aborted) this.#watches.add(end);

@@ -27,6 +27,7 @@ export {
   type KeptObject,
 } from './bootstrap/objects';
 export type { BeginClaims } from './claims';
+export type { DeletionRequest, DeletionResult } from './delete-object';
 export type { PropagationPolicy } from './finalizers';
 export { newUid } from '../machinery/uid';
 export {

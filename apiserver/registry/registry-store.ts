@@ -104,6 +104,12 @@ export class RegistryStore {
     return { stored: this.#served(stored), kind };
   }
 
+  /** See `Storage.deleteUndecodable`. Admission and finalizers need an object, and are skipped. */
+  deleteUndecodable(name: string, { namespace, isDryRun }: WriteContext): Promise<boolean> {
+    const path = objectPath(this.definition, namespace, name);
+    return this.#parts.storage.deleteUndecodable(path, { dryRun: isDryRun });
+  }
+
   deleteCollection(
     list: ListRequest,
     request: DeletionRequest,

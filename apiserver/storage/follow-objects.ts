@@ -2,13 +2,14 @@
 import { delay, type Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
 import type { KubernetesObject } from '../machinery/object';
+import { isApiError } from '../machinery/status';
 import { everything } from './selection-predicate';
 import type { Storage } from './storage';
 
 /** Delay before a failed watch is restarted. */
 const RETRY_MS = 1_000;
 
-/** Receives an object's current state, or undefined if it was deleted. */
+/** Receives an object's current state, or undefined if it was deleted or is undecodable. */
 export type ObjectSink = (path: string, object: KubernetesObject | undefined) => void;
 
 /** One resource and where its objects go. */
@@ -33,6 +34,7 @@ export async function followObjects(
       await watchOnce(feed, known, signal);
     } catch (error) {
       if (isStopping()) return;
+      if (isApiError(error, 'Expired')) continue;
       const { resource } = feed.storage.resource;
       logger.warn('an internal watch failed; retrying', { resource, cause: String(error) });
       await delay(clock, RETRY_MS, signal);
@@ -49,6 +51,7 @@ async function watchOnce(feed: Feed, known: Set<string>, signal: AbortSignal): P
     predicate: everything,
     bookmarks: true,
     initialEventsEnd: true,
+    omitsUndecodable: true,
     signal,
   });
   for await (const event of events) {

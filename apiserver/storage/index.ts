@@ -20,6 +20,8 @@ export {
   flowOf,
   isDecodeFailure,
   isDecryptFailure,
+  omissionsChanged,
+  tryDecodePair,
   type KvResource,
 } from './kv-resource';
 export { changeKind, endedWatch, LAST_BOOKMARK_MS } from './kv-watch';
@@ -53,5 +55,5 @@ export {
   type ContinuePosition,
 } from './continue-token';
 export { UndecodableValue, untypedFormat, type ValueFormat } from './value-format';
-export { WHOLE, wholeList } from './whole-list';
+export { decodableList, WHOLE, wholeList } from './whole-list';
 export { followObjects, type ObjectSink } from './follow-objects';

@@ -7,12 +7,13 @@ import { keyAfter } from '../../base/encoding/bytes';
 import {
   isStoreError,
   type KeyRange,
+  type KeyValue,
   type ListOptions,
   type ListResult,
   type Revision,
 } from '../../store/index';
-import { expired, resourceVersionTooLarge } from '../machinery/status';
-import { decodePair, flowOf, type KvResource } from './kv-resource';
+import { expired, isApiError, resourceVersionTooLarge } from '../machinery/status';
+import { flowOf, tryDecodePair, type KvResource } from './kv-resource';
 import { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
 import { continueExpired, LIST_TOO_OLD, toApiError, translated } from './errors';
 import type { Decoded, EncodedObject } from './object-codec';
@@ -81,12 +82,12 @@ async function readPoint(
     readOptions(request, plan, plan.revision),
   );
   checkNotOlder(request, revision);
-  const found = keyValue === undefined ? [] : [decodePair(resource, keyValue)];
-  const items = found.filter((item) => isSelected(request, item)).map(({ encoded }) => encoded);
+  const taken: Taken = { items: [], omitted: [] };
+  if (keyValue !== undefined) take(resource, request, keyValue, taken);
   resource.metrics?.storeLists.increment([resource.resource.resource]);
   const at = plan.revision === NO_REVISION ? revision : plan.revision;
   const resourceVersion = resourceVersionOf(at);
-  return { resourceVersion, items, continueToken: undefined, remainingItemCount: undefined };
+  return { resourceVersion, ...taken, continueToken: undefined, remainingItemCount: undefined };
 }
 
 function readOptions(request: ListRequest, plan: Plan, revision: Revision): ListOptions {
@@ -97,9 +98,14 @@ function readOptions(request: ListRequest, plan: Plan, revision: Revision): List
   };
 }
 
-/** What was read for one page of the API. */
-interface PageRead {
+/** The selected objects, and the paths of the undecodable values that were left out. */
+interface Taken {
   readonly items: EncodedObject[];
+  readonly omitted: string[];
+}
+
+/** What was read for one page of the API. */
+interface PageRead extends Taken {
   readonly fetched: number;
   /** The revision of all reads. */
   readonly revision: Revision;
@@ -115,7 +121,7 @@ async function readPages(
 ): Promise<StoredList> {
   const { limit, predicate } = request;
   const flow = flowOf(resource, request);
-  const items: EncodedObject[] = [];
+  const taken: Taken = { items: [], omitted: [] };
   let { revision } = plan;
   let start = plan.range.start;
   const pageSize = limit > 0 && predicate.isEverything ? Math.min(limit, PAGE_SIZE) : PAGE_SIZE;
@@ -133,16 +139,16 @@ async function readPages(
     fetched += page.keyValues.length;
     const isCut = await startNow(
       flow,
-      takeMatching(resource, request, page, items),
+      takeMatching(resource, request, page, taken),
       request.signal,
     );
     const last = page.keyValues.at(-1);
     if (isCut || !page.more || last === undefined) {
       const hasMore = isCut || page.more;
-      return answer(resource, request, { items, fetched, revision, count, hasMore });
+      return answer(resource, request, { ...taken, fetched, revision, count, hasMore });
     }
-    if (limit > 0 && items.length >= limit) {
-      return answer(resource, request, { items, fetched, revision, count, hasMore: true });
+    if (limit > 0 && taken.items.length >= limit) {
+      return answer(resource, request, { ...taken, fetched, revision, count, hasMore: true });
     }
     start = keyAfter(last.key);
   }
@@ -153,15 +159,26 @@ function* takeMatching(
   resource: KvResource,
   request: ListRequest,
   page: ListResult,
-  items: EncodedObject[],
+  taken: Taken,
 ): Work<boolean> {
   for (const pair of page.keyValues) {
-    if (request.limit > 0 && items.length >= request.limit) return true;
-    const item = decodePair(resource, pair);
-    if (isSelected(request, item)) items.push(item.encoded);
+    if (request.limit > 0 && taken.items.length >= request.limit) return true;
+    take(resource, request, pair, taken);
     yield;
   }
   return false;
+}
+
+function take(resource: KvResource, request: ListRequest, pair: KeyValue, taken: Taken): void {
+  const item = tryDecodePair(resource, pair);
+  if (!isApiError(item)) {
+    if (isSelected(request, item)) taken.items.push(item.encoded);
+    return;
+  }
+  const path = resource.keys.pathOf(pair.key);
+  if (!isInScope(path, request.scope)) return;
+  if (request.omitsUndecodable !== true) throw item;
+  taken.omitted.push(path);
 }
 
 /** Whether an object is in the scope of a list or watch, and satisfies its predicate. */
@@ -174,7 +191,7 @@ export function isSelected(
 }
 
 function answer(resource: KvResource, request: ListRequest, read: PageRead): StoredList {
-  const { items, fetched, revision, count, hasMore } = read;
+  const { items, omitted, fetched, revision, count, hasMore } = read;
   const { metrics, resource: name } = resource;
   const labels = [name.resource];
   metrics?.storeLists.increment(labels);
@@ -186,6 +203,7 @@ function answer(resource: KvResource, request: ListRequest, read: PageRead): Sto
   return {
     resourceVersion: resourceVersionOf(revision),
     items,
+    omitted,
     continueToken: isPage
       ? continueAfter(revision, last.path, scopePrefix(request.scope))
       : undefined,

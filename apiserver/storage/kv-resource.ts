@@ -4,7 +4,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { KeyValue, Kv } from '../../store/index';
 import type { SelectableField } from '../machinery/field-selector';
 import type { GroupResource } from '../machinery/object';
-import { internalError, type ApiError } from '../machinery/status';
+import { expired, internalError, isApiError, type ApiError } from '../machinery/status';
 import type { StorageMetrics } from './metrics';
 import { decodeStored, type Decoded } from './object-codec';
 import { ObjectKeys } from './object-key';
@@ -105,4 +105,23 @@ export function decodePair(resource: KvResource, pair: KeyValue, shared?: Shared
     }
     throw corruptValue(resource, path, error);
   }
+}
+
+/** Like {@link decodePair}, but returns the 500. */
+export function tryDecodePair(
+  resource: KvResource,
+  pair: KeyValue,
+  shared?: SharedParts,
+): Decoded | ApiError {
+  try {
+    return decodePair(resource, pair, shared);
+  } catch (error) {
+    if (!isApiError(error)) throw error;
+    return error;
+  }
+}
+
+/** What ends a watch that omits undecodable values, once they change. */
+export function omissionsChanged(): ApiError {
+  return expired('An undecodable value was stored or deleted.');
 }

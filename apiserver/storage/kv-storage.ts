@@ -4,11 +4,18 @@
  * with the cache disabled it serves all requests.
  */
 import type { GroupResource, KubernetesObject } from '../machinery/object';
-import { alreadyExists, resourceVersionTooLarge } from '../machinery/status';
+import { alreadyExists, isApiError, resourceVersionTooLarge } from '../machinery/status';
 import { translated } from './errors';
 import { deleteObject, guaranteedUpdate, putValue } from './guaranteed-update';
 import { listFromStore } from './kv-list';
-import { decodePair, kvResource, type KvResource, type KvStorageOptions } from './kv-resource';
+import {
+  decodePair,
+  isDecryptFailure,
+  kvResource,
+  tryDecodePair,
+  type KvResource,
+  type KvStorageOptions,
+} from './kv-resource';
 import { watchStore } from './kv-watch';
 import { encodeForStore, writtenObject, type EncodedObject } from './object-codec';
 import { nameOfPath } from './object-key';
@@ -125,6 +132,16 @@ export class KvStorage implements Storage {
     guess?: EncodedObject,
   ): Promise<StoredObject> {
     return deleteObject(this.parts, { path, preconditions, validate, options, guess });
+  }
+
+  async deleteUndecodable(path: string, options: Pick<WriteOptions, 'dryRun'>): Promise<boolean> {
+    const { kv, keys } = this.parts;
+    const { keyValue } = await translated(kv.get(keys.keyOf(path)));
+    if (keyValue === undefined) return false;
+    const failure = tryDecodePair(this.parts, keyValue);
+    if (!isApiError(failure) || isDecryptFailure(failure.message)) return false;
+    if (options.dryRun === true) return true;
+    return (await translated(kv.optimisticDelete(keyValue.key, keyValue.modRevision))).succeeded;
   }
 
   watch(request: WatchRequest): Promise<AsyncIterable<StorageWatchEvent>> {

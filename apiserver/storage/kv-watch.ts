@@ -5,11 +5,12 @@
 import { BoundedQueue } from '../../base/async/bounded-queue';
 import { hasCode } from '../../base/error';
 import type { Cancel } from '../../base/ports/clock';
-import { type KvWatch, type Revision, type WatchEvent as KvEvent } from '../../store/index';
-import { expired } from '../machinery/status';
+import type { KeyValue, KvWatch, Revision, WatchEvent as KvEvent } from '../../store/index';
+import { expired, isApiError } from '../machinery/status';
 import { toApiError, translated, WATCH_TOO_OLD } from './errors';
 import { isSelected, listFromStore } from './kv-list';
-import { decodePair, flowOf, type KvResource } from './kv-resource';
+import { flowOf, omissionsChanged, tryDecodePair, type KvResource } from './kv-resource';
+import type { Decoded } from './object-codec';
 import { resourceVersionOf, revisionAfter, revisionOf } from './resource-version';
 import { followedBy } from './shared-revision';
 import type { StorageWatchEvent, StoredList, WatchRequest } from './storage';
@@ -48,7 +49,7 @@ export function watchStore(
 }
 
 async function positionOf(resource: KvResource, request: WatchRequest): Promise<Position> {
-  const { start, scope, predicate, signal, flow } = request;
+  const { start, scope, predicate, omitsUndecodable = false, signal, flow } = request;
   switch (start.kind) {
     case 'from':
       return { resourceVersion: start.resourceVersion, items: [] };
@@ -61,6 +62,7 @@ async function positionOf(resource: KvResource, request: WatchRequest): Promise<
         ...wholeList(start.freshness),
         scope,
         predicate,
+        omitsUndecodable,
         signal,
         flow,
       });
@@ -160,8 +162,13 @@ function seenThrough(
   event: KvEvent,
   revision: Revision,
 ): StorageWatchEvent | undefined {
-  const previous = event.previous === undefined ? undefined : decodePair(resource, event.previous);
-  const current = event.kind === 'delete' ? undefined : decodePair(resource, event.keyValue);
+  const decode = (pair: KeyValue): Decoded => {
+    const decoded = tryDecodePair(resource, pair);
+    if (!isApiError(decoded)) return decoded;
+    throw request.omitsUndecodable === true ? omissionsChanged() : decoded;
+  };
+  const previous = event.previous === undefined ? undefined : decode(event.previous);
+  const current = event.kind === 'delete' ? undefined : decode(event.keyValue);
   const didMatch = previous !== undefined && isSelected(request, previous);
   const doesMatch = current !== undefined && isSelected(request, current);
   const kind = changeKind(didMatch, doesMatch);

@@ -47,6 +47,8 @@ export interface ListRequest {
   readonly limit: number;
   /** The `continue` parameter as sent; undefined on the first page. */
   readonly continueToken: string | undefined;
+  /** For the server's own parts: an undecodable value goes to `omitted`, and fails nothing (K81). */
+  readonly omitsUndecodable?: boolean;
   readonly trace?: ReadTrace;
   /** The scheduler flow that the list is charged to; by default that of background work. */
   readonly flow?: Flow | undefined;
@@ -59,6 +61,8 @@ export interface StoredList {
   readonly items: readonly StoredObject[];
   readonly continueToken: string | undefined;
   readonly remainingItemCount: number | undefined;
+  /** The paths of undecodable values. They exist, so their absence from `items` proves nothing. */
+  readonly omitted?: readonly string[];
 }
 
 /** A watch request, validated. */
@@ -72,6 +76,11 @@ export interface WatchRequest {
   readonly initialEventsEnd: boolean;
   /** When the caller will end the stream: a last bookmark comes 2 s before (K15). */
   readonly timeoutMs?: number;
+  /**
+   * For the server's own parts: the watch starts without undecodable values. It ends with 410 when
+   * one is stored or deleted, because no event can say that (K81).
+   */
+  readonly omitsUndecodable?: boolean;
   readonly trace?: ReadTrace;
   /** The scheduler flow that initial events are charged to; by default that of background work. */
   readonly flow?: Flow | undefined;
@@ -221,6 +230,11 @@ export interface Storage {
     validate: (current: StoredObject) => Promise<void>,
     options?: WriteOptions,
   ): Promise<StoredObject>;
+  /**
+   * Deletes a value that is not an object of its resource, whatever it holds (K81). Returns false
+   * if the path has no such value, or one that another encryption key may read.
+   */
+  deleteUndecodable(path: string, options: Pick<WriteOptions, 'dryRun'>): Promise<boolean>;
   /**
    * Resolves when the watch has its position: it delivers every write that starts later, however
    * late it is first read (K6). The iteration fails with an `ApiError` that becomes the ERROR event

@@ -10,3 +10,8 @@ export function wholeList(freshness: Freshness, namespace?: string): ListRequest
   const scope = { namespace, name: undefined };
   return { scope, freshness, predicate: everything, limit: 0, continueToken: undefined };
 }
+
+/** Like {@link wholeList}, for a reader that is safe without the undecodable values (K81). */
+export function decodableList(freshness: Freshness, namespace?: string): ListRequest {
+  return { ...wholeList(freshness, namespace), omitsUndecodable: true };
+}

@@ -9,7 +9,7 @@ import { numberAt, objectsAt, textAt, textsAt, valueAt } from '../machinery/fiel
 import type { Freshness } from '../machinery/list-options';
 import type { GroupResource, JsonObject, KubernetesObject } from '../machinery/object';
 import { ApiError, quoted, serviceUnavailable } from '../machinery/status';
-import { wholeList, type Storage } from '../storage';
+import { decodableList, type Storage } from '../storage';
 import { podEndpoint, selectsProcesses, type ProcessPods } from './process-pods';
 import type { Endpoint } from './service-addresses';
 import { canonicalAddress, SIMULATED_LABEL, simulatedHolder } from './simulated-addresses';
@@ -126,7 +126,7 @@ export class ServiceResolver {
     freshness: Freshness,
     signal: AbortSignal | undefined,
   ): Promise<readonly KubernetesObject[]> {
-    const request = { ...wholeList(freshness, namespace), ...(signal && { signal }) };
+    const request = { ...decodableList(freshness, namespace), ...(signal && { signal }) };
     const { items } = await this.#dependencies.storageOf(resource).list(request);
     return items.map(({ object }) => object);
   }

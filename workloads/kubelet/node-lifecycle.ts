@@ -167,7 +167,10 @@ class NodeLifecycle {
     const isGone = !registersAgain && pod.status.hostIP === nodeIp(name);
     const nowMs = this.#context.clock.wallMs();
     const leftMs = (timers.orphanedMs ??= nowMs) + QUARANTINE_MS - nowMs;
-    return isGone || leftMs <= 0 ? this.#remove(pod, [ORPHANED]) : { requeueAfterMs: leftMs };
+    if (!isGone && leftMs > 0) return { requeueAfterMs: leftMs };
+    // The lister also lacks a Node that is undecodable, and then this read fails.
+    if (await this.#context.client.get(NODES, name)) return { requeueAfterMs: QUARANTINE_MS };
+    return this.#remove(pod, [ORPHANED]);
   }
 
   async #evict(pod: Pod, node: Node, timers: Timers): Promise<Requeue | undefined> {

@@ -11,6 +11,7 @@ import { childSignal } from '../../../base/async/child-signal';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { GroupResource, KubernetesObject } from '../../machinery/object';
+import { isApiError } from '../../machinery/status';
 import { everything, WHOLE, wholeList, type Storage } from '../../storage';
 
 /** The API group of all configurations. */
@@ -50,7 +51,7 @@ const LEASE_MS = 200;
 const LEASE_MARGIN_MS = 10;
 const WATCH_RETRY_MS = 1_000;
 
-/** Reads all configurations as the store has them now. */
+/** Reads all configurations as the store has them now. None may be omitted: it may deny a write. */
 export async function readConfigurations(storageOf: StorageOf): Promise<Configurations> {
   const entries = RESOURCES.map(async (resource) => {
     const storage = storageOf({ group: ADMISSION_GROUP, resource });
@@ -126,6 +127,7 @@ export class ConfigurationCache {
         await this.#watch(storage, signal);
       } catch (error) {
         if (serverSignal.aborted) return;
+        if (isApiError(error, 'Expired')) continue;
         logger.warn('the watch of admission configurations failed', {
           resource,
           cause: String(error),
@@ -143,6 +145,7 @@ export class ConfigurationCache {
       start: { kind: 'initialState', freshness: { kind: 'any' } },
       bookmarks: true,
       initialEventsEnd: true,
+      omitsUndecodable: true,
       signal,
     });
     for await (const event of events) {

@@ -6,7 +6,7 @@ import { objectAt, valueAt } from '../../machinery/fields';
 import { groupResourceName, type KubernetesObject } from '../../machinery/object';
 import type { Storage } from '../../storage';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
-import { findAll } from './lookup';
+import { findClasses } from './lookup';
 
 /** Describes a kind of class, and the resource that refers to it. */
 export interface ClassUse {
@@ -74,7 +74,7 @@ export class DefaultClass implements AdmissionPlugin {
 
   /** If several are marked as default, the newest wins, then the first by name. */
   async #default(): Promise<string | undefined> {
-    const classes = await findAll(this.#classes);
+    const classes = await findClasses(this.#classes);
     const defaults = classes
       .map(({ metadata }) => metadata)
       .filter(({ annotations }) =>

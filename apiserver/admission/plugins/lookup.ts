@@ -1,6 +1,6 @@
 /** Lookups for plugins, served from the watch cache. */
 import type { KubernetesObject } from '../../machinery/object';
-import { wholeList, type Storage, type StoredList } from '../../storage';
+import { decodableList, wholeList, type Storage, type StoredList } from '../../storage';
 
 /**
  * The object at a path. The cache may lag behind a create that was just acknowledged, so a miss is
@@ -16,15 +16,24 @@ export function find(
   return storage.get(path, { kind: 'any' }).then((cached) => cached?.object ?? confirm());
 }
 
-/** All objects that the cache knows, in one namespace or everywhere, not yet parsed. */
+/** The decodable objects that the cache knows, in one namespace or everywhere, not yet parsed. */
 export function listAll(storage: Pick<Storage, 'list'>, namespace?: string): Promise<StoredList> {
-  return storage.list(wholeList({ kind: 'any' }, namespace));
+  return storage.list(decodableList({ kind: 'any' }, namespace));
 }
 
-/** All cached objects, parsed. Meant for a resource with few objects. */
+/** The decodable classes of a cluster, such as its PriorityClasses. */
+export function findClasses(storage: Pick<Storage, 'list'>): Promise<readonly KubernetesObject[]> {
+  return listAll(storage).then(parsed);
+}
+
+/** The cached objects of a namespace. An undecodable one fails the call: it may hold a limit. */
 export function findAll(
   storage: Pick<Storage, 'list'>,
-  namespace?: string,
+  namespace: string,
 ): Promise<readonly KubernetesObject[]> {
-  return listAll(storage, namespace).then(({ items }) => items.map(({ object }) => object));
+  return storage.list(wholeList({ kind: 'any' }, namespace)).then(parsed);
+}
+
+function parsed({ items }: StoredList): readonly KubernetesObject[] {
+  return items.map(({ object }) => object);
 }

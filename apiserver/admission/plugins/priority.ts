@@ -6,7 +6,7 @@ import { isTrueAt, numberAt, textAt, valueAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
 import type { Storage } from '../../storage';
 import type { AdmissionAttributes, AdmissionPlugin } from '../plugin';
-import { find, findAll } from './lookup';
+import { find, findClasses } from './lookup';
 import { withSpec } from './pods';
 import { refusal } from './refusal';
 
@@ -67,7 +67,7 @@ export class Priority implements AdmissionPlugin {
 
   /** Concurrent creates can leave two defaults; the lower value wins. */
   async #default(): Promise<KubernetesObject | undefined> {
-    const classes = await findAll(this.#classes);
+    const classes = await findClasses(this.#classes);
     const defaults = classes.filter((each) => isTrueAt(each, 'globalDefault'));
     return defaults.sort((a, b) => (numberAt(a, 'value') ?? 0) - (numberAt(b, 'value') ?? 0))[0];
   }

@@ -6,7 +6,7 @@ export { Client } from './client';
 export type { Controller, ControllerContext, ControllerFactory } from './controller';
 export type { EventRecorder } from './event-recorder';
 export type * from './generated/objects';
-export type { CacheOf, Observer, WhenPopulated } from './informer';
+export type { CacheOf, Listing, Observer, WhenPopulated } from './informer';
 export * from './keys';
 export * from './kinds';
 export { labelsIndex, selectorsIndex } from './label-indexes';

@@ -9,7 +9,7 @@ import type { Flow, Level, Scheduler } from '../../../base/async/scheduler';
 import { delay, type Clock } from '../../../base/ports/clock';
 import type { Logger } from '../../../base/ports/logger';
 import type { Cacher } from '../../cacher';
-import type { Loopback } from '../../loopback';
+import { DECODABLE, type Loopback } from '../../loopback';
 import { isJsonObject } from '../../machinery/json';
 import type { KubernetesObject, ObjectMeta } from '../../machinery/object';
 import { isApiError } from '../../machinery/status';
@@ -31,14 +31,17 @@ export interface Observer {
   /** The last state of an object that is gone. */
   deleted?(resource: ResourceDefinition, object: KubernetesObject): void;
   /**
-   * Called after a list. Objects missing from `uids` were deleted while no watch was running. The
+   * Called after a list. Objects that it lacks were deleted while no watch was running. The
    * informer waits for the result, and the signal aborts when it stops.
    */
-  listed?(
-    resource: ResourceDefinition,
-    uids: ReadonlySet<string>,
-    signal: AbortSignal,
-  ): Eventual<void>;
+  listed?(resource: ResourceDefinition, listing: Listing, signal: AbortSignal): Eventual<void>;
+}
+
+/** What a list has found. */
+export interface Listing {
+  readonly uids: ReadonlySet<string>;
+  /** The keys of undecodable objects, whose uids are unknown. A lister keeps their last state. */
+  readonly omitted: ReadonlySet<string>;
 }
 
 /** Receives a change in a lister: a creation has no previous state, a deletion no current. */
@@ -106,6 +109,8 @@ export class Informer {
   #interrupt: () => void = () => undefined;
   #resourceVersion = '0';
   #hasEnded = false;
+  /** Whether the last list has found an undecodable value. */
+  #hasOmitted = false;
   #failingSinceMs: number | undefined;
 
   constructor(
@@ -138,6 +143,10 @@ export class Informer {
    * the cache or the informer cannot get there, which may last: a value may be undecodable (K81).
    */
   async catchUp(resourceVersion: string, signal: AbortSignal): Promise<boolean> {
+    return (await this.#reach(resourceVersion, signal)) && !this.#hasOmitted;
+  }
+
+  async #reach(resourceVersion: string, signal: AbortSignal): Promise<boolean> {
     if (!isOlder(this.#resourceVersion, resourceVersion)) return true;
     await this.#flow.turn(signal);
     // A watch does not show whether a silent resource is idle or lags. Its cache knows.
@@ -169,7 +178,8 @@ export class Informer {
 
   /** Lists, watches from there, and lists again only on request or if the watch cannot resume. */
   async run(signal: AbortSignal): Promise<void> {
-    const onEmpty = (): Promise<void> => this.#announceList(new Set(), signal);
+    const onEmpty = (): Promise<void> =>
+      this.#announceList({ uids: new Set(), omitted: new Set() }, signal);
     await this.#interruptibly(signal, async (own) => {
       await this.#parts.whenPopulated?.(this.#resource, { onEmpty, signal: own });
     });
@@ -234,7 +244,12 @@ export class Informer {
 
   async #watch(signal: AbortSignal): Promise<void> {
     const resourceVersion = this.#resourceVersion;
-    const query = { ...UNCONVERTED, resourceVersion, timeoutSeconds: String(WATCH_SECONDS) };
+    const query = {
+      ...UNCONVERTED,
+      ...DECODABLE,
+      resourceVersion,
+      timeoutSeconds: String(WATCH_SECONDS),
+    };
     const path = collectionPath(this.#resource);
     const request = { path, query, controller: CONTROLLER, signal, flow: this.#flow };
     for await (const { type, object } of this.#parts.loopback.watch(request)) {
@@ -258,16 +273,18 @@ export class Informer {
       const uids = new Set<string>();
       const missing = new Set<string>();
       await this.#flow.each(this.#cached?.cache.keys() ?? [], (key) => missing.add(key), signal);
-      const resourceVersion = await this.#readPages(signal, (object) => {
+      const { resourceVersion, omitted } = await this.#readPages(signal, (object) => {
         uids.add(object.metadata.uid ?? '');
         const key = keyOf(object);
         missing.delete(key);
         this.#store(key, object);
         for (const observer of this.#observers) observer.changed?.(this.#resource, object);
       });
+      for (const key of omitted) missing.delete(key);
       await this.#flow.each(missing, (key) => this.#store(key, undefined), signal);
       this.#resourceVersion = resourceVersion;
-      await this.#announceList(uids, signal);
+      this.#hasOmitted = omitted.size > 0;
+      await this.#announceList({ uids, omitted }, signal);
       releaseWrites();
       for (const resolve of this.#relists.splice(0, requested)) resolve();
     } finally {
@@ -275,21 +292,26 @@ export class Informer {
     }
   }
 
-  /** Returns the resourceVersion of the state that it has read. */
-  async #readPages(signal: AbortSignal, take: (object: KubernetesObject) => void): Promise<string> {
+  /** Returns the resourceVersion of the state that it has read, and its undecodable keys. */
+  async #readPages(
+    signal: AbortSignal,
+    take: (object: KubernetesObject) => void,
+  ): Promise<{ readonly resourceVersion: string; readonly omitted: ReadonlySet<string> }> {
     const path = collectionPath(this.#resource);
     const limit = String(this.#cached === undefined ? UNCACHED_PAGE_SIZE : PAGE_SIZE);
     const flow = this.#flow;
+    const omitted = new Set<string>();
     let page: ObjectMeta = {};
     do {
-      const query = { ...UNCONVERTED, limit, ...continueOf(page) };
+      const query = { ...UNCONVERTED, ...DECODABLE, limit, ...continueOf(page) };
       const request = { method: 'GET', path, query, controller: CONTROLLER, signal, flow };
       const list = await this.#parts.loopback.send(request);
       if (!isJsonObject(list)) throw new Error(`Invalid list response from ${path}`);
       await this.#flow.each(list['items'] as readonly KubernetesObject[], take, signal);
       page = list['metadata'] as ObjectMeta;
+      for (const key of (page['omitted'] ?? []) as readonly string[]) omitted.add(key);
     } while (continueOf(page).continue !== undefined);
-    return page.resourceVersion ?? '';
+    return { resourceVersion: page.resourceVersion ?? '', omitted };
   }
 
   #store(key: string, object: KubernetesObject | undefined): void {
@@ -308,8 +330,9 @@ export class Informer {
     for (const handler of handlers) handler(replaced, current);
   }
 
-  async #announceList(uids: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
-    for (const observer of this.#observers) await observer.listed?.(this.#resource, uids, signal);
+  async #announceList(listing: Listing, signal: AbortSignal): Promise<void> {
+    for (const observer of this.#observers)
+      await observer.listed?.(this.#resource, listing, signal);
     this.#listed.resolve();
   }
 }

@@ -227,7 +227,11 @@ t.test("a later dependent of an unserved kind stays only if the owner's CRD is b
       client: { send, get: () => definition },
       resources: { ofKind: () => undefined },
     } as never);
-    await collector.listed(resource, new Set(), new AbortController().signal);
+    await collector.listed(
+      resource,
+      { uids: new Set(), omitted: new Set() },
+      new AbortController().signal,
+    );
     const { metadata } = ownedByAbsent('late');
     collector.changed(resource, { metadata: { ...metadata, uid: 'late', resourceVersion: '10' } });
     collector.deleted(resource, { metadata: { uid: 'gone', resourceVersion: '5' } });

@@ -22,7 +22,13 @@ import {
 } from '../../machinery/object';
 import { type ResourceDefinition } from '../../registry';
 import { DEFINITIONS } from '../definitions';
-import type { Controller, ControllerContext, Observer } from '../framework';
+import {
+  keyOf,
+  type Controller,
+  type ControllerContext,
+  type Listing,
+  type Observer,
+} from '../framework';
 import {
   collectionPath,
   groupOf,
@@ -88,7 +94,7 @@ export class GarbageCollector implements Controller, Observer {
 
   listed(
     listed: ResourceDefinition,
-    uids: ReadonlySet<string>,
+    { uids, omitted }: Listing,
     signal: AbortSignal,
   ): Eventual<void> {
     const { resources, flow } = this.#context;
@@ -102,7 +108,8 @@ export class GarbageCollector implements Controller, Observer {
       (wasUnserved || !uids.has(uid)) &&
       resources.ofKind(apiVersion, kind)?.keySegment === keySegment;
     const visit = ({ uid, resource, metadata, owners }: GraphNode): void => {
-      if (resource.keySegment === keySegment && !uids.has(uid)) this.#forget(metadata);
+      const isUnlisted = resource.keySegment === keySegment && !uids.has(uid);
+      if (isUnlisted && !omitted.has(keyOf({ metadata }))) this.#forget(metadata);
       const namespace = listed.isNamespaced ? metadata.namespace : '';
       for (const owner of owners.filter(mustCheck)) {
         // The CRD may be gone before the check. Revision 0 leaves the proof to a read.

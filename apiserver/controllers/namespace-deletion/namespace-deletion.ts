@@ -11,6 +11,7 @@
  */
 import { inParallel } from '../../../base/async/in-parallel';
 import type { FeatureGates } from '../../features';
+import { DECODABLE } from '../../loopback';
 import { objectsAt } from '../../machinery/fields';
 import { groupResourceName, type KubernetesObject } from '../../machinery/object';
 import { formatTime } from '../../machinery/time';
@@ -105,10 +106,12 @@ export class NamespaceDeletion implements Controller, Observer {
     const found: ResourceDefinition[] = [];
     const namespaced = this.#context.resources.all().filter((each) => each.isNamespaced);
     await inParallel(namespaced, LOOKS_AT_ONCE, async (resource) => {
-      const query = { ...UNCONVERTED, limit: '1' };
+      const query = { ...UNCONVERTED, ...DECODABLE, limit: '1' };
       const path = collectionPath(resource, namespace);
       const page = await this.#context.client.send({ method: 'GET', path, query });
-      if (objectsAt(page, 'items').length > 0) found.push(resource);
+      // The deletion of an undecodable value fails, and the namespace's conditions then name it.
+      const hasOmitted = (page as KubernetesObject).metadata['omitted'] !== undefined;
+      if (hasOmitted || objectsAt(page, 'items').length > 0) found.push(resource);
     });
     return found;
   }

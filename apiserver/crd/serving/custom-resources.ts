@@ -13,7 +13,7 @@ import { hasCondition } from '../schema';
 import type { ServedResource } from '../../http';
 import { apiVersionOf, type GroupVersionResource } from '../../machinery/object';
 import type { ResourceDefinition } from '../../registry';
-import { everything, WHOLE, wholeList, type Storage, type StoredObject } from '../../storage';
+import { decodableList, everything, WHOLE, type Storage, type StoredObject } from '../../storage';
 import { CustomResource, type CustomResourceParts } from './custom-resource';
 
 export interface CustomResourcesOptions extends CustomResourceParts {
@@ -112,6 +112,7 @@ export class CustomResources {
       predicate: everything,
       bookmarks: false,
       initialEventsEnd: false,
+      omitsUndecodable: true,
       signal,
     });
     await this.#refreshAll().catch(async (error: unknown) => {
@@ -147,8 +148,10 @@ export class CustomResources {
   #refreshAll(): Promise<void> {
     return this.#inSequence(async () => {
       const { definitions, flow } = this.#options;
-      const { items } = await definitions.list({ ...wholeList({ kind: 'any' }), flow });
-      const names = new Set(items.map(({ path }) => path));
+      const request = { ...decodableList({ kind: 'any' }), flow };
+      const { items, omitted = [] } = await definitions.list(request);
+      // A CRD that has become undecodable is served as it was.
+      const names = new Set([...items.map(({ path }) => path), ...omitted]);
       for (const name of this.#byName.keys()) if (!names.has(name)) this.#update(name, undefined);
       for (const stored of items) {
         if (stored !== items[0]) await flow.turn();

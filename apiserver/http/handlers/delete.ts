@@ -1,13 +1,18 @@
 /** DELETE of one object (K47, K48). */
 import type { ApiResponse } from '../../machinery/api-handler';
-import type { Status } from '../../machinery/status';
+import { isApiError, type Status } from '../../machinery/status';
+import type { DeletionRequest, DeletionResult, ResourceDefinition } from '../../registry';
+import { isDecodeFailure } from '../../storage';
 import { policyWarning, readDeleteOptions } from '../encoding/delete-options';
-import { ALL_FORMS } from '../encoding/negotiate';
+import { ALL_FORMS, type Representation } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor, successResponse } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
 import { showObject } from './show';
 import { writeContext } from './write-context';
+
+/** k8s: the verb that the deletion of a corrupt object needs. */
+const UNSAFE_DELETE = 'unsafe-delete-ignore-read-errors';
 
 /** Deletes the object or marks it for deletion. The response shows which (K47). */
 export async function handleDelete(
@@ -21,14 +26,57 @@ export async function handleDelete(
   const warning = policyWarning(definition, options);
   if (warning !== undefined) context.warnings.add(warning);
   const { name } = context.info;
-  const { kind, stored } = await store.delete(name, options, writeContext(context, options));
+  const write = writeContext(context, options);
+  let result: DeletionResult;
+  try {
+    result = await store.delete(name, options, write);
+  } catch (error) {
+    const isDeleted =
+      (await mayDeleteUnread(error, context, options, parts)) &&
+      (await store.deleteUndecodable(name, write));
+    if (!isDeleted) throw error;
+    context.warnings.add(
+      'the stored value was undecodable, so finalizers and admission were skipped',
+    );
+    return removalResponse(context, representation, definition, undefined);
+  }
+  const { kind, stored } = result;
   if (kind === 'marked' || definition.strategy.returnsDeletedObject) {
     const isAsked = options.orphanDependents === false;
     const status = kind === 'marked' && isAsked ? 202 : 200;
     return showObject(context, representation, { status, served: stored, resource, parts });
   }
-  const { group, resource: plural } = definition;
-  const { uid } = stored.object.metadata;
+  return removalResponse(context, representation, definition, stored.object.metadata.uid);
+}
+
+/**
+ * Whether a failed deletion may go on without reading its object (K81). That passes by admission,
+ * so it takes a further right. No controller decides it, and no precondition can be checked.
+ */
+async function mayDeleteUnread(
+  error: unknown,
+  context: ResourceRequestContext,
+  { preconditions }: DeletionRequest,
+  { isOwn }: HandlerParts,
+): Promise<boolean> {
+  if (!isApiError(error) || !isDecodeFailure(error.message) || isOwn(context.request)) return false;
+  if (preconditions.uid !== undefined || preconditions.resourceVersion !== undefined) return false;
+  try {
+    await context.authorize(UNSAFE_DELETE);
+    return true;
+  } catch (refusal) {
+    if (isApiError(refusal, 'Forbidden')) return false;
+    throw refusal;
+  }
+}
+
+function removalResponse(
+  context: ResourceRequestContext,
+  representation: Representation,
+  { group, resource: plural }: ResourceDefinition,
+  uid: string | undefined,
+): ApiResponse {
+  const { name } = context.info;
   const document: Status = {
     kind: 'Status',
     apiVersion: 'v1',

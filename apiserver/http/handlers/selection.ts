@@ -27,6 +27,7 @@ import type { HandlerParts, ServedResource } from '../served-resource';
 export interface Selection {
   readonly scope: Scope;
   readonly predicate: SelectionPredicate;
+  readonly omitsUndecodable: boolean;
 }
 
 /** The checked options of a request, and what they select. */
@@ -42,7 +43,7 @@ export interface ReadSelection {
 export function readSelection(
   context: ResourceRequestContext,
   { definition, selectable }: ServedResource,
-  { types: { gates } }: HandlerParts,
+  { types: { gates }, isOwn }: HandlerParts,
 ): ReadSelection {
   const { info, request } = context;
   const sent = parseListOptions(request.query);
@@ -67,7 +68,11 @@ export function readSelection(
   const isNarrowed = definition.isNamespaced && name !== undefined;
   return {
     options,
-    selection: { scope: isNarrowed ? narrowedScope(scope, predicate) : scope, predicate },
+    selection: {
+      scope: isNarrowed ? narrowedScope(scope, predicate) : scope,
+      predicate,
+      omitsUndecodable: request.query.has('decodable') && isOwn(request),
+    },
   };
 }
 

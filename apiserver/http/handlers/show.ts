@@ -79,6 +79,7 @@ export function listMetadata(list: {
   readonly resourceVersion: string;
   readonly continueToken: string | undefined;
   readonly remainingItemCount: number | undefined;
+  readonly omitted?: readonly string[];
 }): JsonObject {
   return {
     resourceVersion: list.resourceVersion,
@@ -86,5 +87,6 @@ export function listMetadata(list: {
     ...(list.remainingItemCount === undefined
       ? {}
       : { remainingItemCount: list.remainingItemCount }),
+    ...(list.omitted?.length ? { omitted: list.omitted } : {}),
   };
 }

@@ -9,6 +9,7 @@ import type { Strategy } from '../strategy';
 import { otherVersion, type BuiltinKind } from './builtin-kind';
 import { all, ofObject } from './defaults/fill';
 import { droppedFields } from './dropped-fields';
+import { withoutUnchecked } from './unchecked-values';
 
 /** A kind, and the version in which it is stored. */
 interface StoredKind extends BuiltinKind {
@@ -40,9 +41,9 @@ export function storedFormat(
       if (isProtobuf(value)) return [];
       const object = upgrade(toStorageVersion(stored, codec, parse(codec, value)));
       const paths = droppedFields(object, codec.persist(object));
-      // Every release checked the types, except that 0.1.0 copied annotations into autoscalers.
-      if (paths.length === 0 || stored.upgradeStored !== undefined || codec.isDecodable(object))
-        return paths;
+      // 0.1.0 copied annotations into autoscalers, whatever their types.
+      if (paths.length === 0 || stored.upgradeStored !== undefined) return paths;
+      if (codec.isDecodable(withoutUnchecked(object))) return paths;
       // Without the value, a limit would be gone, or a role or a selector would match more.
       throw new UndecodableValue(`The stored value has invalid fields: ${paths.join(', ')}`);
     },

@@ -12,7 +12,13 @@ import type { Logger } from '../../../../../base/ports/logger';
 import { isStoreError } from '../../../../../store/index';
 import type { KubernetesObject } from '../../../../machinery/object';
 import { isApiError } from '../../../../machinery/status';
-import { followObjects, wholeList, type Storage, type StoredObject } from '../../../../storage';
+import {
+  decodableList,
+  followObjects,
+  isDecodeFailure,
+  type Storage,
+  type StoredObject,
+} from '../../../../storage';
 import { heldBy, isHidden, isManaged, ownerOf } from './claim';
 import { remove, type ClaimState, type ClaimStore, type ServiceState } from './claim-store';
 import { Holders } from './holders';
@@ -100,11 +106,17 @@ export class ClaimRepair {
 
   async #repairAll(signal: AbortSignal | undefined): Promise<void> {
     const { services, claims, flow } = this.#options;
-    const request = { ...wholeList({ kind: 'consistent' }), ...(signal && { signal }) };
+    const request = { ...decodableList({ kind: 'consistent' }), ...(signal && { signal }) };
     const lists = await Promise.all([services, ...claims].map((each) => each.list(request)));
     const [stored = [], ...claimed] = lists.map(({ items }) => items);
     const values = await flow.run(this.#mismatches(stored, claimed.flat()), signal);
-    await this.#each(values, signal, (value) => this.#repair(value));
+    await this.#each(values, signal, (value) =>
+      this.#repair(value).catch((error: unknown) => {
+        if (!isApiError(error) || !isDecodeFailure(error.message)) throw error;
+        // An undecodable Service keeps its claims, until it is replaced or deleted.
+        this.check([value]);
+      }),
+    );
   }
 
   *#mismatches(
