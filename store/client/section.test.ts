@@ -119,7 +119,7 @@ t.test('a loss that the watch reports counts, although the read fails', async (t
   await t.rejects(run(holding), LOST);
 });
 
-t.test('trouble during the release is no loss', async (t) => {
+t.test('a call succeeds only if a read shows its lock, however its release goes', async (t) => {
   const { cluster, store, holder, run } = await start('release');
   const { kv, process } = holder;
   const get = kv.get.bind(kv);
@@ -141,8 +141,9 @@ t.test('trouble during the release is no loss', async (t) => {
     };
   };
   for (const hold of [WAYS['withLock']!, WAYS['shared']!]) {
-    for (const trouble of [loseResponse, expireMeanwhile, () => holder.isolate()]) {
-      t.equal(await run(hold(store, () => (trouble(), 'result'))), 'result');
+    t.equal(await run(hold(store, () => (loseResponse(), 'result'))), 'result');
+    for (const trouble of [expireMeanwhile, () => holder.isolate()]) {
+      await t.rejects(run(hold(store, trouble)), { message: /callback has run.* did not confirm/ });
       cluster.network.heal();
     }
   }

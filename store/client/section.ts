@@ -7,11 +7,13 @@
 /// <reference lib="es2024.promise" preserve="true" />
 import { hasCode } from '../../base/error';
 import { delay, type Clock } from '../../base/ports/clock';
-import { isStoreError, type StoreError } from '../errors';
+import { isStoreError, storeError, type StoreError } from '../errors';
 import { RETRY_DELAY_MS } from './retry';
 
 /** As long as a request waits by default. */
 const OVERLOAD_MS = 10_000;
+const UNCONFIRMED =
+  'The callback has run, but the store did not confirm that its lock was still held';
 
 /** What a section needs of its lock. */
 export interface HeldLock {
@@ -75,16 +77,18 @@ export class Section {
     throw this.#loss;
   }
 
-  /** Resolves with the error to report if the key was deleted. */
+  /** Resolves with the error to report, unless a read shows that the key is still there. */
   async #findLoss(): Promise<StoreError | undefined> {
     try {
       const loss = await this.#read();
-      // A later response may show an expiry after the callback was done with the lock.
-      return this.#clock.monotonicMs() < this.lease.lastsUntilMs ? loss : undefined;
-    } catch (error) {
-      // Nothing shows a loss, and a rejection would hide the callback's result.
-      if (!isStoreError(error)) throw error;
-      return undefined;
+      if (loss === undefined || this.#clock.monotonicMs() < this.lease.lastsUntilMs) return loss;
+      // The lease may have expired only after the callback was done with the lock.
+      return storeError('STORE_TIMEOUT', `${UNCONFIRMED}: it was gone when the store responded`);
+    } catch (cause) {
+      if (!isStoreError(cause)) throw cause;
+      const { kept } = this.lease;
+      if (hasCode(kept.reason, 'STORE_KEY_NOT_FOUND')) return kept.reason as StoreError;
+      return storeError(cause.code, `${UNCONFIRMED}: ${cause.message}`, { cause });
     }
   }
 
