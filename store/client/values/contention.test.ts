@@ -213,6 +213,19 @@ withClients('a view leaves out locks and elections', async (t, { store }) => {
   t.match(await next(), { kind: 'delete', key: `hosts/${leaseId}` });
 });
 
+withClients('a watch reports the deletion only of a value of its view', async (t, { store }) => {
+  const view = store.values('/', { onInvalid: () => undefined });
+  const lock = await store.lock('/held');
+  await store.put('/invalid', 'no JSON');
+  await store.put('/value', '1');
+  const next = readerOf(view.watch());
+  await lock.release();
+  await store.put('/invalid', 'still none');
+  await store.delete('/invalid');
+  await view.delete('value');
+  t.match(await next(), { kind: 'delete', key: 'value' });
+});
+
 withClients('a lock is independent of longer names', async (t, { store, other }) => {
   await times(3, (i) => other.lock(`/srv/app/before${i}`));
   const election = store.election('/srv/app');

@@ -25,23 +25,17 @@ export function watchValues<Value>(
   given: AbortSignal | undefined,
 ): Feed<ValueChange<Value>> {
   async function* changes(watch: KvWatch): AsyncGenerator<ValueChange<Value>, void> {
-    /** The event of a deletion does not show that its key was a lock. */
-    const locks = new Set<string>();
     for await (const batch of watch) {
       for (const event of batch.kind === 'events' ? batch.events : []) {
         const change = await changeOf(format, event);
         if (change === undefined) continue;
-        const wasLock = locks.delete(change.key);
-        const isLock = change.kind === 'delete' && (await format.isLock(event.keyValue));
-        if (isLock) locks.add(change.key);
-        // A key that has existed before may have held a value.
-        const isNewLock = isLock && event.keyValue.version === 1;
-        if (change.kind === 'put' || !(wasLock || isNewLock)) yield change;
+        const { previous } = event;
+        if (change.kind === 'put' || (previous && (await format.isValue(previous)))) yield change;
       }
     }
   }
   return feedOf(given, (signal) =>
-    changes(kv.watch(range, { startRevision, noPrevious: true, fragments: true, signal })),
+    changes(kv.watch(range, { startRevision, fragments: true, signal })),
   );
 }
 

@@ -103,6 +103,15 @@ export class ValueFormat<Value> {
     }
   }
 
+  /** Whether the view can read a pair as one of its values. */
+  async isValue(keyValue: KeyValue): Promise<boolean> {
+    if (await this.isLock(keyValue)) return false;
+    return this.decode('', keyValue.value).then(
+      () => true,
+      () => false,
+    );
+  }
+
   /** Undefined for a lock, or if the pair is invalid and `onInvalid` has been told. */
   async entryOf(keyValue: KeyValue): Promise<ValueEntry<Value> | undefined> {
     if (keyValue.leaseId !== NO_ID && (await this.isLock(keyValue))) return undefined;
