@@ -189,14 +189,14 @@ function nonResourceEndpoints(
   assembly: Assembly,
   { discovery, openapi }: { discovery: DiscoveryEndpoint; openapi: OpenapiEndpoint },
 ): readonly NonResourceEndpoint[] {
-  const { kv, clock, undecodable, encryption, serviceAccountTokens: tokens } = options;
+  const { kv, clock, undecodable, encryption, auditLog, serviceAccountTokens: tokens } = options;
   const { types, requestMetrics } = assembly;
   const { gates, kubernetesVersion } = types;
   const paths = ROOT_PATHS.filter((path) => !PAGE_GATES[path] || gates.isEnabled(PAGE_GATES[path]));
   const versionWarning = (): string | undefined => supersededWarning(gates);
   return [
     healthEndpoint(
-      healthChecks({ ...assembly, kv, clock, undecodable, encryption, versionWarning }),
+      healthChecks({ ...assembly, kv, clock, undecodable, encryption, auditLog, versionWarning }),
     ),
     metricsEndpoint(requestMetrics.registry),
     versionEndpoint(gates),

@@ -11,6 +11,7 @@ import { isTolerated, undecodableWarning } from './undecodable';
 /** The components that the checks inspect. */
 export interface HealthParts extends Pick<ApiServerOptions, 'undecodable'> {
   readonly encryption: ApiServerOptions['encryption'];
+  readonly auditLog: ApiServerOptions['auditLog'];
   readonly kv: Kv;
   readonly clock: Clock;
   readonly storages: Storages;
@@ -44,6 +45,7 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
       isWarning: true,
       check: () => Promise.resolve(undecodableWarning(parts.storages) ?? parts.encryption?.warning),
     },
+    ...auditChecks(parts.auditLog),
     // Failing would take every older server out of service when a move begins.
     {
       name: 'kubernetes-version',
@@ -63,6 +65,13 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
         Promise.resolve(parts.shutdown.hasBegun ? 'process is shutting down' : undefined),
     },
   ];
+}
+
+/** A warning, because a restart for a failed probe would lose the events that wait. */
+function auditChecks(auditLog: HealthParts['auditLog']): readonly HealthCheck[] {
+  if (auditLog === undefined) return [];
+  const check = (): Promise<string | undefined> => Promise.resolve(auditLog.problem?.());
+  return [{ name: 'audit-log', paths: ['healthz', 'readyz'], isWarning: true, check }];
 }
 
 /** Probes the store. Returns the error message, or undefined if it responds. */

@@ -324,13 +324,16 @@ t.test('metrics have the names that dashboards use (K65)', async (t) => {
 t.test('no request succeeds unlogged while the audit log is behind', async (t) => {
   const { log } = auditLogOf('rules: [{level: None, verbs: [list]}, {level: Metadata}]');
   let isBehind = false;
-  const api = await startTestApi(t, { auditLog: { ...log, isBehind: () => isBehind } });
+  const problem = () => (isBehind ? 'the volume is full' : undefined);
+  const api = await startTestApi(t, { auditLog: { ...log, isBehind: () => isBehind, problem } });
   const create = () => api.post(CM, { metadata: { name: 'a' } });
   isBehind = true;
   t.match(await create(), { status: 429, headers: { 'retry-after': '1' } });
   t.same((await api.get(CM)).json.items, [], 'what the policy omits is served');
   t.equal((await api.get('/livez')).status, 200);
   t.match((await api.get('/metrics')).text, /^apiserver_audit_requests_rejected_total [1-9]/m);
+  t.match(await api.get('/readyz/audit-log'), { status: 500, text: 'the volume is full' });
   isBehind = false;
+  t.equal((await api.get('/readyz/audit-log')).status, 200);
   t.equal((await create()).status, 201);
 });

@@ -169,6 +169,55 @@ t.test('the audit log goes on under its name, whatever others do to the file', a
   t.equal(readFileSync(path, 'utf8'), line);
 });
 
+/** Makes writes of this process fail beyond a file size, as on a full volume. */
+function limitFileSize(bytes: number | 'unlimited'): void {
+  execFileSync('prlimit', [`--pid=${process.pid}`, `--fsize=${bytes}:`]);
+}
+
+const WITH_PRLIMIT = { skip: process.platform !== 'linux' && 'needs prlimit' };
+
+t.test(
+  'the audit log loses and tears no line while its volume is full',
+  WITH_PRLIMIT,
+  async (t) => {
+    const directory = temporaryDirectory(t);
+    t.teardown(() => limitFileSize('unlimited'));
+    // Node.js ignores this signal, but tap's handler would end the process.
+    process.on('SIGXFSZ', () => undefined);
+    const auditPolicyFile = join(directory, 'policy');
+    writeFileSync(auditPolicyFile, POLICY);
+    for (const remedy of ['room', 'deleted', 'truncated', 'none']) {
+      const auditLogPath = join(directory, remedy);
+      const clock = new ManualClock();
+      const errors: string[] = [];
+      const logger: Logger = { ...nullLogger, error: (message) => errors.push(message) };
+      const log = openAuditLog({ auditLogPath, auditPolicyFile }, { clock, logger })!;
+      limitFileSize(9);
+      for (const line of ['first', 'second', 'third']) log.write(line);
+      for (let retry = 0; retry < 3; retry++) {
+        clock.advance(1_000);
+        await pollUntil(() => clock.pending > 0);
+      }
+      t.match(log.problem?.(), /EFBIG.*events wait in memory/);
+      t.same(errors, ['cannot write the audit log: events wait in memory']);
+      if (remedy === 'none') {
+        await log.close();
+        t.equal(errors[1], 'audit events are lost');
+        t.equal(clock.pending, 0, 'no retry keeps the process alive');
+        continue;
+      }
+      limitFileSize('unlimited');
+      if (remedy === 'deleted') rmSync(auditLogPath);
+      if (remedy === 'truncated') truncateSync(auditLogPath);
+      clock.advance(1_000);
+      await log.close();
+      const before = remedy === 'room' ? 'first\n' : '';
+      t.equal(readFileSync(auditLogPath, 'utf8'), `${before}second\nthird\n`, remedy);
+      t.equal(log.problem?.(), undefined);
+    }
+  },
+);
+
 t.test('an audit log that may end at a terminal has no control characters', async (t) => {
   const directory = temporaryDirectory(t);
   const auditLogPath = join(directory, 'pipe');

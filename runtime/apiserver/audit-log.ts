@@ -1,7 +1,7 @@
 /**
  * The file of `--audit-log-path`: lines are appended, and when the file is full it gets the time
  * into its name and a new one begins. Requests do not wait for the disk, but are rejected while it
- * is far behind. Lines that exceed the queue even so are dropped, counted, and missed in the file
+ * is far behind, as a full or hung one soon is. Lines that exceed the queue even so are dropped, counted, and missed in the file
  * itself. Standard output, a pipe or a device is never rotated.
  *
  *   audit.log   audit-2026-01-31T12-00-00.000.log   …
@@ -30,7 +30,11 @@ const QUEUE = {
 /** How long a stop waits for the disk. */
 const LAST_LINES_MS = 1_000;
 
-type Writer = Pick<LineWriter, 'write' | 'flush' | 'queuedLength'>;
+interface Output {
+  readonly writer: Pick<LineWriter, 'write' | 'flush' | 'queuedLength'>;
+  /** Absent for a stream. */
+  readonly file?: AuditFile;
+}
 
 export interface FileAuditLog extends AuditLog {
   /** Resolves when all lines have been handed to the operating system. */
@@ -48,38 +52,53 @@ export function openAuditLog(
   if (warning !== undefined) context.logger.warn(warning);
   if (path === undefined || policy === undefined) return undefined;
   try {
-    const writer = openWriter(path, options, context);
+    const abandoned = new AbortController();
+    const { writer, file } = openOutput(path, options, context, abandoned.signal);
+    const isBehind = (): boolean => writer.queuedLength >= BEHIND_LENGTH;
     return {
       policy,
       write: (line) => writer.write(line),
-      isBehind: () => writer.queuedLength >= BEHIND_LENGTH,
-      close: () => writer.flush(LAST_LINES_MS),
+      isBehind,
+      problem: () => {
+        const cause = file?.failure ?? (isBehind() ? 'it is written too slowly' : undefined);
+        const effect = isBehind() ? 'audited requests are rejected' : 'events wait in memory';
+        return cause && `cannot write the audit log (${cause}): ${effect}`;
+      },
+      close: async () => {
+        await writer.flush(LAST_LINES_MS);
+        abandoned.abort();
+        const cause = file?.failure;
+        if (cause !== undefined) context.logger.error('audit events are lost', { path, cause });
+      },
     };
   } catch (error) {
     throw new CommandError(`Cannot write the audit log ${path}: ${(error as Error).message}`);
   }
 }
 
-function openWriter(
+function openOutput(
   path: string,
   options: ApiFileOptions,
   context: Pick<ServiceContext, 'clock' | 'logger'>,
-): Writer {
+  abandoned: AbortSignal,
+): Output {
   // Not /dev/stdout, which Linux cannot open if it is a socket.
-  if (path === AUDIT_TO_STDOUT) return streamWriter(1);
+  if (path === AUDIT_TO_STDOUT) return { writer: streamWriter(1) };
   const { fd, stats } = openAuditPath(path);
-  if (!stats.isFile()) return streamWriter(fd);
+  if (!stats.isFile()) return { writer: streamWriter(fd) };
   const rotation = {
     bytesMax: (options.auditLogMaxsize ?? DEFAULT_AUDIT_LOG_MAXSIZE) * 1024 * 1024,
     backupsMax: options.auditLogMaxbackup ?? 0,
   };
   const file = new AuditFile(path, { fd, stats }, rotation, context);
   // `append` never rejects.
-  return new LineWriter({ ...QUEUE, sink: (lines, done) => void file.append(lines).then(done) });
+  const sink = (lines: string, done: () => void): void =>
+    void file.append(lines, abandoned).then(done);
+  return { writer: new LineWriter({ ...QUEUE, sink }), file };
 }
 
 /** A stream may end at a terminal. The escapes do not change the value of a JSON line. */
-function streamWriter(fd: number): Writer {
+function streamWriter(fd: number): Output['writer'] {
   const writer = new LineWriter({ ...QUEUE, fd });
   return {
     write: (line) => writer.write(escapeControls(line)),

@@ -34,6 +34,8 @@ export interface AuditLog {
   readonly write: (line: string) => boolean;
   /** While this returns true, requests that the policy would log get 429. */
   readonly isBehind?: () => boolean;
+  /** Why lines are not being written, for `/readyz/audit-log`. */
+  readonly problem?: () => string | undefined;
 }
 
 export interface AuditParts {

@@ -4,24 +4,25 @@
  * makes one call at a time.
  */
 import {
-  appendFile,
   close,
   fstat,
   fstatSync,
   mkdirSync,
   open,
   openSync,
+  write,
   type BigIntStats,
 } from 'node:fs';
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Clock } from '../../ports/clock';
+import { delay, type Clock } from '../../ports/clock';
 import type { Logger } from '../../ports/logger';
 
 const FOLDER = { recursive: true, mode: 0o700 } as const;
 const FILE_MODE = 0o600;
 const NEWLINE = 0x0a;
+const RETRY_MS = 250;
 
 /** A descriptor, and the file that it was opened for. */
 export interface OpenFile {
@@ -60,6 +61,9 @@ export class AuditFile {
   #rotatedMs = 0;
   /** The failures of the previous call, which are not logged again while they last. */
   #causes: readonly string[] = [];
+  #failure: string | undefined;
+  /** The start of a line that a failed write has left at the end of a file. */
+  #torn: { readonly file: OpenFile; readonly size: number; readonly length: number } | undefined;
 
   constructor(path: string, file: OpenFile, rotation: Rotation, context: Context) {
     this.#path = path;
@@ -69,36 +73,65 @@ export class AuditFile {
     this.#context = context;
   }
 
-  /** Writes whole lines. A failure is logged, since no request may fail for it. */
-  async append(lines: string): Promise<void> {
+  /** Why the last write has failed, until one succeeds. */
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
+  /** Writes whole lines, and repeats a write that fails until the signal aborts. Never rejects. */
+  async append(lines: string, signal: AbortSignal): Promise<void> {
     const causes: string[] = [];
     const report = (message: string, error: unknown): void => {
       const { code = '', message: cause } = error as NodeJS.ErrnoException;
-      causes.push(message + code);
-      if (this.#causes.includes(message + code)) return;
+      const id = message + code;
+      if (causes.includes(id)) return;
+      causes.push(id);
+      if (this.#causes.includes(id)) return;
       this.#context.logger.error(message, { path: this.#path, cause });
     };
     let rest = Buffer.from(lines);
     while (rest.length > 0) {
-      const length = await this.#makeRoom(rest).catch((error: unknown) => {
+      const room = await this.#makeRoom(rest).catch((error: unknown) => {
         report('audit log rotation failed: writing on to the open file', error);
-        return rest.length;
+        return { length: rest.length, size: this.#torn?.size ?? 0 };
       });
-      await promisify(appendFile)(this.#file.fd, rest.subarray(0, length)).catch((error: unknown) =>
-        report('cannot write the audit log: events are lost', error),
-      );
-      rest = rest.subarray(length);
+      try {
+        rest = rest.subarray(await this.#write(rest.subarray(0, room.length), room.size));
+        this.#failure = undefined;
+      } catch (error) {
+        this.#failure = (error as Error).message;
+        report('cannot write the audit log: events wait in memory', error);
+        if (signal.aborted) break;
+        await delay(this.#context.clock, RETRY_MS, signal);
+      }
     }
     this.#causes = causes;
   }
 
-  /** Returns the length of the lines that the file takes, which is at least the first line's. */
-  async #makeRoom(lines: Buffer): Promise<number> {
+  /** Makes one write to a file of `size` bytes. Returns the length of the lines now complete. */
+  async #write(lines: Buffer, size: number): Promise<number> {
+    const start = this.#tornLength(size);
+    const { bytesWritten } = await promisify(write)(this.#file.fd, lines.subarray(start));
+    const end = start + bytesWritten;
+    const complete = lines.subarray(0, end).lastIndexOf(NEWLINE) + 1;
+    this.#torn = { file: this.#file, size: size + bytesWritten, length: end - complete };
+    return complete;
+  }
+
+  /** How much of the next line the file has. One that was replaced or truncated gets all of it. */
+  #tornLength(size: number): number {
+    const torn = this.#torn;
+    return torn?.file === this.#file && torn.size === size ? torn.length : 0;
+  }
+
+  /** Returns the file's size, and the length of the lines that it takes: at least the first. */
+  async #makeRoom(lines: Buffer): Promise<{ readonly length: number; readonly size: number }> {
     const firstLength = lines.indexOf(NEWLINE) + 1;
     let size = await this.#follow();
-    if (size > 0 && size + firstLength > this.#bytesMax) size = await this.#rotate();
+    const isFull = size > 0 && size + firstLength > this.#bytesMax;
+    if (isFull && this.#tornLength(size) === 0) size = await this.#rotate();
     const fitting = lines.subarray(0, Math.max(firstLength, this.#bytesMax - size));
-    return fitting.lastIndexOf(NEWLINE) + 1;
+    return { length: fitting.lastIndexOf(NEWLINE) + 1, size };
   }
 
   /** Opens the path again if it no longer names the open file. Returns the file's size. */
