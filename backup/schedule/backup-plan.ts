@@ -1,9 +1,15 @@
 /** The scheduled backups of one start: its flags, over those that the data directory remembers. */
 import { resolve } from 'node:path';
+import { pathProblem } from '../../base/arguments/paths';
 import { parseDurationMs } from '../../base/encoding/go-duration';
 import { CommandError, describeFailure } from '../../base/failure';
 import { BACKUP_SETTINGS } from '../../setup/settings/cluster-settings';
-import { readFlag, readStoredSettings, storeFlags } from '../../setup/data-dir/settings-file';
+import {
+  invalidSettings,
+  readFlag,
+  readStoredSettings,
+  storeFlags,
+} from '../../setup/data-dir/settings-file';
 import type { StoredFlags } from '../../setup/data-dir/settings-file';
 import { backupScheduleOf, chooseBackups } from '../../setup/settings/backup-options';
 import type {
@@ -79,9 +85,12 @@ function choiceIn(flags: StoredFlags, dataDir: string): BackupChoice {
   const read = <T>(name: string, parse: (value: unknown) => T | undefined): T | undefined =>
     readFlag(dataDir, flags, name, parse);
   return {
-    backupDir: read('backup-dir', (value) =>
-      typeof value === 'string' && value !== '' ? resolve(dataDir, value) : undefined,
-    ),
+    backupDir: read('backup-dir', (value) => {
+      if (typeof value !== 'string' || value === '') return undefined;
+      const problem = pathProblem(value)?.replace(/\.$/, '');
+      if (problem === undefined) return resolve(dataDir, value);
+      throw invalidSettings(dataDir, `"backup-dir" is ${JSON.stringify(value)}. ${problem}`);
+    }),
     backupInterval: read('backup-interval', (value) => {
       const ms = parseDurationMs(String(value)) ?? 0;
       return ms > 0 && ms % 1_000 === 0 ? ms : undefined;

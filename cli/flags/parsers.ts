@@ -1,6 +1,7 @@
 /** Parsers for flag values. Commander adds the flag's name to their error messages. */
 import { parse as parseBytes } from 'bytes-iec';
 import { InvalidArgumentError } from 'commander';
+import { pathProblem } from '../../base/arguments/paths';
 import { parseDurationMs } from '../../base/encoding/go-duration';
 import { isHexId } from '../../base/encoding/hex-id';
 import { CommandError } from '../../base/failure';
@@ -198,6 +199,13 @@ export function issuerUrl(text: string): string {
 /** Adds the file of one flag to those before. */
 export function fileList(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text];
+}
+
+/** The path of a local file or directory. */
+export function localPath(text: string): string {
+  const problem = pathProblem(text);
+  if (problem !== undefined) throw new InvalidArgumentError(problem);
+  return text;
 }
 
 /** Adds `NAME=COMMAND` to those before. */

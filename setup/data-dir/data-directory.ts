@@ -69,8 +69,6 @@ export interface ClusterFile {
   readonly storage?: 'etcd' | undefined;
   /** A copy of the store's record, as an API server last read it. */
   readonly kubernetesVersion?: string;
-  /** The names of the login flags at the last start of `keelson up`, without their values. */
-  readonly loginFlags?: readonly string[];
   /** The ports that `keelson up` has chosen, other than the members' own, by their use. */
   readonly ports?: Readonly<Record<string, number>>;
   /** Set for a cluster on several machines, in its admin directory and its bundles. */
@@ -314,7 +312,6 @@ function parseClusterFile(text: string): ClusterFile | Error {
       typeof (value.directory ?? '') === 'string' &&
       (value.copyId === undefined || isHexId(value.copyId)) &&
       (value.machines === undefined || Array.isArray(value.machines.tlsSan)) &&
-      Array.isArray(value.loginFlags ?? []) &&
       Object.values(value.ports ?? {}).every((it) => Number.isInteger(it) && isChosenPort(it)) &&
       Array.isArray(value.members) &&
       (value.members.length > 0 || value.storage === 'etcd') &&

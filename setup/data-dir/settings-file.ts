@@ -12,6 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../base/arguments/check-fields';
 import { isTypoOf } from '../../base/arguments/typos';
 import { hexDigest } from '../../base/digest';
+import { JsonParser } from '../../base/encoding/json-parser';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
 import { readOptionalBytes, writePrivateFile } from './data-directory';
@@ -97,7 +98,9 @@ function readSettingsFile(dataDir: string): SettingsFile {
   if (bytes === undefined) return { flags: {} };
   let value: unknown;
   try {
-    value = JSON.parse(decodeTextFile(bytes));
+    const text = decodeTextFile(bytes);
+    value = JSON.parse(text);
+    rejectRepeatedKey(text);
   } catch (error) {
     throw invalidSettings(dataDir, (error as Error).message);
   }
@@ -105,6 +108,14 @@ function readSettingsFile(dataDir: string): SettingsFile {
   if (!isRecord(flags)) throw invalidSettings(dataDir, 'expected { "flags": { NAME: VALUE } }');
   if (!isRecord(origin)) throw invalidSettings(dataDir, '"origin" must be an object');
   return value as SettingsFile;
+}
+
+/** `JSON.parse` would silently keep the last value. */
+function rejectRepeatedKey(text: string): void {
+  const parser = new JsonParser(text);
+  parser.parse();
+  const [repeated] = parser.duplicateFields;
+  if (repeated !== undefined) throw new Error(`${JSON.stringify(repeated)} occurs twice`);
 }
 
 function placeOf(directory: string): Place {

@@ -77,6 +77,7 @@ export function apiUrl(address: string): string {
   return `https://${at === undefined ? address : formatAddress(at)}`;
 }
 
-function isWildcard(host: string): boolean {
+/** Whether a listener on this host takes connections at every address of the machine. */
+export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }

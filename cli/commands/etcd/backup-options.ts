@@ -3,11 +3,11 @@ import { CommandError } from '../../../base/failure';
 import { BACKUP_SETTINGS } from '../../../setup/settings/cluster-settings';
 import type { BackupOptions } from '../../../setup/settings/backup-options';
 import type { GoFlags } from '../../flags/go/go-flags';
-import { longIntervalMs, wholeNumber } from '../../flags/parsers';
+import { localPath, longIntervalMs, wholeNumber } from '../../flags/parsers';
 
 /** Throws a `CommandError` that names the flag. */
 export function backupsOf(flags: GoFlags): BackupOptions {
-  const read = (name: string, parse: (text: string) => number): number | undefined => {
+  const read = <T>(name: string, parse: (text: string) => T): T | undefined => {
     const text = flags.text(name);
     try {
       return text === undefined ? undefined : parse(text);
@@ -17,7 +17,7 @@ export function backupsOf(flags: GoFlags): BackupOptions {
   };
   const { min, max } = BACKUP_SETTINGS.backupKeep;
   return {
-    backupDir: flags.text('backup-dir'),
+    backupDir: read('backup-dir', localPath),
     backupInterval: read('backup-interval', longIntervalMs),
     backupKeep: read('backup-keep', wholeNumber(min, max)),
     backups: flags.bool('no-backups') !== true,

@@ -1,4 +1,7 @@
 /** `keelson up --memory`: serves from this process until a signal stops it. */
+import { existsSync } from 'node:fs';
+import { resolve as resolvePath } from 'node:path';
+import { SETTINGS_FILE } from '../../../setup/data-dir/settings-file';
 import { buffer } from 'node:stream/consumers';
 import { decodeTextFile } from '../../../base/encoding/text-file';
 import { CommandError } from '../../../base/failure';
@@ -43,11 +46,13 @@ export async function serveFromMemory(
     throw error;
   });
   try {
+    const settings = resolvePath(flags.dataDir, SETTINGS_FILE);
     const warnings = await providerWarnings(flags);
     for (const line of [
       `keelson ${packageVersion()}: in memory, process ${process.pid}`,
       `Ready in ${process.uptime().toFixed(1)} s. Kubernetes API: ${server.url}`,
       ...warnings,
+      ...(existsSync(settings) ? [`WARNING: --memory ignores ${settings}. Pass its flags.`] : []),
       images === undefined ? workloadsLine(flags) : imagesLine(images),
       `${stopHint(flags.dataDir)} to stop; data is not kept. For kubectl:`,
       `export KUBECONFIG=${quoteForShell(server.kubeconfig)}`,

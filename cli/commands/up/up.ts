@@ -4,7 +4,7 @@ import { serverArguments } from '../../../base/node/process/inheritance';
 import { packageVersion } from '../../../base/node/package-info';
 import { apiFileSummary } from '../../../supervisor/api-file-summary';
 import type { ClusterInfo } from '../../../supervisor/cluster';
-import { droppedLoginWarnings, providerWarnings } from '../../../supervisor/login-warnings';
+import { providerWarnings } from '../../../supervisor/login-warnings';
 import type { ClusterOptions } from '../../../setup/settings/cluster-options';
 import { checkProcessOptions } from '../../../supervisor/preparation';
 import { prepareCluster } from '../../../supervisor/start-cluster';
@@ -122,7 +122,6 @@ async function warningsOf({ api, dataDir }: ClusterInfo, flags: ClusterOptions):
   return [
     ...undecodableLines(failures, { dataDir, isEtcd: flags.etcdServers !== undefined }),
     ...ofProviders,
-    ...droppedLoginWarnings(dataDir, flags),
   ];
 }
 

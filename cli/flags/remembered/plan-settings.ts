@@ -54,10 +54,7 @@ export function planSettings<Options extends Flags>(
   const { dataDir } = flags;
   const file = join(resolve(dataDir), SETTINGS_FILE);
   const { flags: before, others } = readStoredSettings(dataDir);
-  const misplaced = others.find((key) => knownFlags(table).includes(key));
-  if (misplaced !== undefined) {
-    throw invalidSettings(dataDir, `"${misplaced}" belongs inside "flags"`);
-  }
+  rejectMisplaced(table, others, dataDir);
   const given = pick(flags, (name) => Object.hasOwn(table, name) && isGiven(name));
   const changes: Record<string, unknown> = {};
   for (const flag of forgottenBy(flags, table, given, before)) changes[flag] = undefined;
@@ -89,7 +86,7 @@ export function planSettings<Options extends Flags>(
     warnings: [
       ...accessWarnings(table, added, file),
       ...lineOf(
-        unknown.map((flag) => JSON.stringify(flag)),
+        [...unknown, ...others].map((flag) => JSON.stringify(flag)),
         (list) => `${file} has settings that this command ignores: ${list}`,
       ),
     ],
@@ -181,6 +178,15 @@ function forgottenBy(flags: Flags, table: Settings, given: Values, stored: Store
 
 function knownFlags(table: Settings): string[] {
   return [...Object.keys(table).map(flagName), ...BACKUP_FLAGS];
+}
+
+/** Throws for a flag that stands beside "flags", in any spelling. */
+function rejectMisplaced(table: Settings, keys: readonly string[], dataDir: string): void {
+  for (const key of keys) {
+    const flag = flagName(key.replace(/^-+/, ''));
+    if (!knownFlags(table).includes(flag)) continue;
+    throw invalidSettings(dataDir, `"${key}" belongs inside "flags", as "${flag}"`);
+  }
 }
 
 /** A later release may have written these. A misspelled name is an error instead. */

@@ -1,10 +1,11 @@
 /** A data directory remembers the flags of `up` and `serve`. */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { Command } from 'commander';
 import t, { type Test } from 'tap';
 import { apiFileSummary } from '../../../supervisor/api-file-summary';
 import { planBackups } from '../../../backup/schedule/backup-plan';
+import { pathProblem } from '../../../base/arguments/paths';
 import type { ClusterOptions } from '../../../setup/settings/cluster-options';
 import { checkProcessOptions } from '../../../supervisor/preparation';
 import { SETTINGS_FILE } from '../../../setup/data-dir/settings-file';
@@ -76,7 +77,7 @@ t.test('a flag that widens access holds for one start, but the file can keep it'
   for (const word of (
     '--enable-faults --authorization-mode=AlwaysAllow --anonymous-auth=true --token-file=t ' +
     '--bind-address=0.0.0.0 --disable-admission-plugins=PodSecurity --allow-undecodable ' +
-    '--oidc-issuer-url=https://id --skip-simulated-webhooks --apiservers=0 ' +
+    '--skip-simulated-webhooks --apiservers=0 ' +
     '--enable-priority-and-fairness=false'
   ).split(' ')) {
     t.match(start(word).summary, [`For this start only: ${word.split('=')[0]}`]);
@@ -109,6 +110,25 @@ t.test('each start warns of a protection that the file turns off', (t) => {
   }
   write({ 'authorization-mode': 'AlwaysAllow' });
   t.strictSame(start('--authorization-mode=RBAC').warnings, [], 'a flag overrides the file');
+  t.end();
+});
+
+t.test('a plain restart keeps whatever may deny a user', (t) => {
+  for (const command of ['up', 'serve'] as const) {
+    const { start } = open(t, command);
+    const { options } = start(
+      '--authorization-mode=Webhook,RBAC',
+      '--authorization-webhook-config-file=/etc/webhook',
+      '--authorization-webhook-cache-authorized-ttl=0s',
+      '--authentication-config=/etc/login',
+      '--oidc-required-claim=team=a,b',
+      '--oidc-required-claim=site=c',
+      '--oidc-username-prefix=-',
+      ...(command === 'serve' ? ['--api-listen=10.0.0.1:1', '--listen=[fd00::1]:2'] : []),
+    );
+    start('--authorization-mode=AlwaysAllow');
+    t.strictSame(start().options, options);
+  }
   t.end();
 });
 
@@ -200,13 +220,44 @@ t.test('a mistake in the file stops the start', (t) => {
     [{ 'tls-san': [1] }, 'array of strings'],
     [{ 'feature-gates': { A: 'yes' } }, 'NAME=true'],
     [{ port: null }, 'Must be a single value'],
+    [{ 'audit-log-path': '~/audit.log' }, 'No shell has expanded ~'],
+    [{ 'token-file': '$HOME/tokens' }, 'No shell has expanded .HOME'],
+    [{ 'token-file': '${HOME}/tokens' }, 'No shell has expanded'],
+    [{ 'audit-log-path': 's3://bucket/log' }, 'Must be a local path'],
   ] as const) {
     write(flags);
     t.throws(() => start(), new RegExp(`keelson-settings.json is invalid.*${reason}`));
   }
   t.has(start('--port=1').options, { port: 1 }, 'a flag replaces a bad value');
-  writeFileSync(file, '{"flags": {}, "port": 1}');
-  t.throws(() => start(), /"port" belongs inside "flags"/);
+  for (const [text, reason] of [
+    ['{"flags": {}, "port": 1}', /"port" belongs inside "flags"/],
+    [
+      '{"flags": {}, "--backup-dir": "b"}',
+      /"--backup-dir" belongs inside "flags", as "backup-dir"/,
+    ],
+    ['{"flags": {}, "quotaBytes": 1}', /"quotaBytes" belongs inside "flags", as "quota-bytes"/],
+    ['{"flags": {"port": 1}, "flags": {}}', /"flags" occurs twice/],
+    ['{"flags": {"port": 1, "port": 2}}', /"flags.port" occurs twice/],
+  ] as const) {
+    writeFileSync(file, text);
+    t.throws(() => start(), reason);
+  }
+  writeFileSync(file, '{"flags": {}, "settings": {"port": 1}}');
+  t.match(start().warnings, [/ignores: "settings"/]);
+  write({ 'backup-dir': '~/backups' });
+  t.throws(() => planBackups(dirname(file), {}), /"backup-dir" is "~.backups". No shell/);
+  t.end();
+});
+
+t.test('a path may hold any character that no shell or URL explains', (t) => {
+  const { dataDir, start, write } = open(t);
+  for (const path of ['./~/a', './$HOME', 'a~/b$c', '~$draft', 'a:b/c', '$', '/s3://a', '2:/a']) {
+    write({ 'token-file': path });
+    t.has(start().options, { tokenFile: resolve(dataDir, path) });
+    t.has(start(`--token-file=${path}`).options, { tokenFile: path });
+  }
+  t.equal(pathProblem('C://data'), undefined, 'a drive of Windows');
+  t.equal(pathProblem('~'), 'No shell has expanded ~. Write the whole path, or ./~ for that name.');
   t.end();
 });
 

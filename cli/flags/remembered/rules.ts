@@ -1,11 +1,14 @@
 /** Which settings `keelson-settings.json` can hold, and which of them a flag puts there. */
 import type { Settings } from '../../../base/arguments/settings';
+import { parseAddress } from '../../../base/node';
+import { isWildcard } from '../../../setup/settings/cluster-options';
 import {
   LOG_SETTINGS,
   MACHINE_SETTINGS,
   SERVING_SETTINGS,
   UP_SETTINGS,
 } from '../../../setup/settings/cluster-settings';
+import { EXTERNAL_AUTH_SETTINGS } from '../../../setup/settings/external-auth-settings';
 import { API_SETTINGS, FILE_SETTINGS, STORAGE_SETTINGS } from '../../../setup/settings/settings';
 import {
   DATA_SETTINGS,
@@ -30,6 +33,8 @@ type Name = keyof typeof STORABLE.up | keyof typeof STORABLE.serve;
 /** A list of what is safe, so that a new flag that widens access is not remembered by accident. */
 const REMEMBERED = new Set<string>([
   ...Object.keys({ ...STORE, ...FILE_SETTINGS, ...LOG_SETTINGS }),
+  // A webhook may deny what RBAC allows, and an authentication file may shut out anonymous users.
+  ...Object.keys(EXTERNAL_AUTH_SETTINGS),
   ...([
     'port',
     'tlsSan',
@@ -54,6 +59,11 @@ const REMEMBERED = new Set<string>([
 export function isRemembered(name: string, value: unknown): boolean {
   // A migration stops the API servers for one start.
   if (name === 'apiservers') return value !== 0;
+  if (name === 'authorizationMode') return value !== 'AlwaysAllow';
+  // Without these, a machine listens on its advertised address, which may be the more public one.
+  if (name === 'listen' || name === 'apiListen') {
+    return !isWildcard(parseAddress(String(value))?.host ?? '::');
+  }
   if (name === 'anonymousAuth') return value === false;
   if (name === 'enablePriorityAndFairness') return value === true;
   return REMEMBERED.has(name);

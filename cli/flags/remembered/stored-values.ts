@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { isRecord } from '../../../base/arguments/check-fields';
 import { formatToggles, type Setting } from '../../../base/arguments/settings';
+import { localPath } from '../parsers';
 import { flagsOf } from '../setting-flags';
 
 const REPEATABLE: readonly Setting['kind'][] = ['files', 'texts', 'list', 'selection', 'toggles'];
@@ -19,7 +20,7 @@ export function fromStored(setting: Setting, stored: unknown, dataDir: string): 
   if ((kind === 'switch' || kind === 'selection') && typeof stored === 'boolean') return stored;
   if (kind === 'switch') throw new InvalidArgumentError('Must be true or false, without quotes.');
   if (kind === 'file') {
-    if (typeof stored === 'string' && stored !== '') return wholePath(dataDir, stored);
+    if (typeof stored === 'string' && stored !== '') return wholePath(dataDir, localPath(stored));
     throw new InvalidArgumentError('Must be a path.');
   }
   const [option] = flagsOf({ setting } as Parameters<typeof flagsOf>[0]);

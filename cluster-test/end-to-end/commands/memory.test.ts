@@ -10,6 +10,7 @@ import { Kubectl } from '../../launch/kubectl';
 t.test('a server is started, reset and stopped from the command line', async (t) => {
   const folder = t.testdir({
     'seed.yaml': '{apiVersion: v1, kind: Secret, metadata: {name: seed}}',
+    data: { 'keelson-settings.json': '{ "flags": {} }' },
   });
   const dataDir = join(folder, 'data');
   const keelson = (...args: string[]) => runKeelson([...args, '--data-dir', dataDir]);
@@ -29,6 +30,7 @@ t.test('a server is started, reset and stopped from the command line', async (t)
   const kubeconfig = join(dataDir, 'kubeconfig');
   try {
     t.match(banner, `export KUBECONFIG=${kubeconfig}`);
+    t.match(banner, /WARNING: --memory ignores \S+keelson-settings.json/);
     const kubectl = new Kubectl(kubeconfig);
     await kubectl.ok(['get', 'configmap', 'piped']);
     await kubectl.ok(['create', 'secret', 'generic', 'a']);

@@ -18,7 +18,6 @@ import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import t from 'tap';
 import { WebhookServer } from '../../../apiserver/test-support/webhook-server';
-import { droppedLoginWarnings } from '../../../supervisor/login-warnings';
 import { run } from '../../launch/kubectl';
 import {
   eventually,
@@ -353,7 +352,7 @@ t.test('a plain start has the settings of the last one that succeeded', async (t
   t.notMatch(flags, /enable-faults\W+true/);
 });
 
-t.test('it warns of an untrusted provider, and once of dropped login flags', async (t) => {
+t.test('it warns of an untrusted provider, also after a plain restart', async (t) => {
   const provider = await WebhookServer.start();
   t.teardown(() => provider.close());
   const { url } = provider.clientConfig('/id');
@@ -365,6 +364,5 @@ t.test('it warns of an untrusted provider, and once of dropped login flags', asy
   t.match(cluster.output, 'x509: certificate signed by unknown authority');
   await cluster.stop();
   await cluster.up();
-  t.match(cluster.output, 'WARNING: the previous start had --oidc-issuer-url, --oidc-client-id,');
-  t.same(droppedLoginWarnings(cluster.dataDir, {}), [], 'the next start does not warn');
+  t.match(await cluster.kubectl().ok(['get', '--raw', '/flagz']), url);
 });
