@@ -27,7 +27,6 @@ export interface BackupFile {
 export interface BackupContent {
   readonly clusterId: string;
   readonly revision: number;
-  readonly keys?: number | undefined;
   readonly bytes: number;
   readonly members: readonly MemberAddress[];
   readonly logs: LogMarks;
@@ -64,10 +63,10 @@ export async function backupFiles(directory: string): Promise<readonly BackupFil
 export async function readBackup(path: string): Promise<BackupContent | undefined> {
   try {
     const file = await openSnapshotFile(path);
-    const { clusterId, applied, keys } = decodeSnapshotHeader(path, file.header);
+    const { clusterId, applied } = decodeSnapshotHeader(path, file.header);
     const members = await readSnapshotMembers(file);
     const logs = recordedLogs(members);
-    return { clusterId, revision: applied.revision, keys, bytes: file.bytes, members, logs };
+    return { clusterId, revision: applied.revision, bytes: file.bytes, members, logs };
   } catch (error) {
     if (error instanceof CommandError) return undefined;
     throw error;

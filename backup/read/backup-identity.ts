@@ -34,17 +34,17 @@ export async function readBackupIdentity(path: string): Promise<BackupIdentity |
 function notedIdentity(head: Buffer): BackupIdentity | undefined {
   const text = head.toString('latin1');
   if (!hasOrigin(text)) return undefined;
-  const { clusterId, revision, keys, logs = [] } = decodeOrigin(text);
-  return { clusterId, revision, keys, logs };
+  const { clusterId, revision, logs = [] } = decodeOrigin(text);
+  return { clusterId, revision, logs };
 }
 
 /** `head` is the start of the inflated file. */
 async function gzippedIdentity(path: string, head: Buffer): Promise<BackupIdentity | undefined> {
   const header = stateHeaderIn(head);
   if (header === undefined) return notedIdentity(head);
-  const { clusterId, applied, keys } = decodeSnapshotHeader(path, header);
+  const { clusterId, applied } = decodeSnapshotHeader(path, header);
   const members = await streamedMembers(header, inflatedFrom(path, stateOffset(header)));
-  return { clusterId, revision: applied.revision, keys, logs: recordedLogs(members) };
+  return { clusterId, revision: applied.revision, logs: recordedLogs(members) };
 }
 
 async function* inflatedFrom(path: string, start: number): AsyncGenerator<Uint8Array> {

@@ -11,8 +11,6 @@ export interface JudgedBackup {
 /** Which state of which store a backup has. */
 export interface BackupIdentity extends JudgedBackup {
   readonly clusterId: string;
-  /** Unknown in keelson's format up to 0.9.0. */
-  readonly keys?: number | undefined;
 }
 
 /** A store that has never been written to is at this revision. */
@@ -64,11 +62,6 @@ export function supersedes(newer: BackupIdentity, older: BackupIdentity): boolea
   // A store in memory has no log, and each of its saves would otherwise leave a file.
   const areInMemory = newer.logs.length === 0 && older.logs.length === 0;
   return areInMemory || isBlank(older) || compareFoundings(newer.logs, older.logs) === 'same';
-}
-
-/** Whether most keys are gone, as after a delete that may be a mistake. */
-export function hasLostMostKeys(newer: BackupIdentity, older: BackupIdentity): boolean {
-  return newer.keys !== undefined && older.keys !== undefined && newer.keys < older.keys / 2;
 }
 
 /** Taken in a cluster's first moment. Whichever founding that was, nothing is lost with it. */

@@ -59,14 +59,8 @@ for (const [format, write] of Object.entries(FORMATS)) {
       t.equal(await night({ puts: 0 }), `${path}.replaced.3`, 'emptied again');
       t.ok(readFileSync(`${path}.replaced`).equals(precious));
       t.equal(await night({ puts: 10, keys: 10 }), undefined);
-      t.equal(await night({ puts: 11, keys: 5 }), undefined, 'half of the keys remain');
-      t.equal(
-        await night({ puts: 12, keys: 2, force: true }),
-        `${path}.replaced.4`,
-        'most are gone',
-      );
-      t.equal(await night({ puts: 13, keys: 2 }), undefined);
-      t.equal(readdirSync(folder).length, 5);
+      t.equal(await night({ puts: 11, keys: 1 }), undefined, 'a queue that has drained');
+      t.equal(readdirSync(folder).length, 4);
     });
   }
 }

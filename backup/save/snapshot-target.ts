@@ -6,7 +6,7 @@ import { CommandError } from '../../base/failure';
 import { linkOrCopy } from '../../base/files/durable';
 import { systemCode } from '../../base/node/errors';
 import type { writeSnapshotFile } from '../file/snapshot-file';
-import { hasLostMostKeys, supersedes } from '../read/own-backups';
+import { supersedes } from '../read/own-backups';
 import { readBackupIdentity } from '../read/backup-identity';
 import { headOf, isSnapshot } from '../read/backup-kind';
 
@@ -58,7 +58,7 @@ async function mustKeep(path: string, written: string, force: boolean): Promise<
   const older = await readBackupIdentity(path);
   if (older === undefined) return !force || isSnapshot(await headOf(path));
   const newer = await readBackupIdentity(written);
-  return newer === undefined || !supersedes(newer, older) || hasLostMostKeys(newer, older);
+  return newer === undefined || !supersedes(newer, older);
 }
 
 /** Gives the file an unused second name. Any file that was kept before may be the last good one. */

@@ -28,8 +28,7 @@ export function registerSnapshot(program: Command): void {
         '--data-dir may also be a directory of openStore that is shared or closed. ' +
         'The snapshot includes every write acknowledged before the command started. The file appears only ' +
         'once it is complete and verified. It replaces an empty file or an earlier backup of ' +
-        'the same store. Any other backup, or one with over twice as many keys, is kept as ' +
-        'FILE.replaced, FILE.replaced.2 and so on.',
+        'the same store. Any other backup is kept as FILE.replaced, FILE.replaced.2 and so on.',
     )
     .option('--force', 'discard the file if it is not recognized as a backup')
     .option(

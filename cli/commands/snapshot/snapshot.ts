@@ -40,9 +40,8 @@ export async function runSnapshotConvert(
 function printSaved(summary: SnapshotSummary, flags: SnapshotOutputFlags): void {
   if (summary.kept !== undefined) {
     printError(
-      `The former ${summary.file} is kept as ${summary.kept}: it has over twice as many ` +
-        'keys, or is not known to be an earlier backup of this store. Check that the store has ' +
-        'its data before you delete that file.',
+      `The former ${summary.file} is kept as ${summary.kept}: it is not known to be an earlier ` +
+        'backup of this store. Check that the store has its data before you delete that file.',
     );
   }
   printSummary(summary, flags, 'saved');
