@@ -2,6 +2,7 @@
 import type { Disk } from '../../base/ports/disk';
 import type { Entry, SnapshotMeta } from '../../raft';
 import { assessRemains, readAllRuns, type AllRuns } from '../../raft/wal/assess';
+import { ROOT } from '../../store/auth';
 import type { Command } from '../../store/command';
 import { asRange } from '../../store/key-range';
 import type { Operation, Revision, Txn } from '../../store/kv';
@@ -60,17 +61,31 @@ export async function afterRaise(state: StateStore, { entries }: WalTail): Promi
   return state;
 }
 
-/** Applies a tail, committed or not, as `applyWholeLog` does. `memberId` is the member's own. */
+/** The member whose tail is replayed. */
+export interface ReplayedMember {
+  readonly memberId: string;
+  /** A file beside its WAL shows that authentication has been enabled. */
+  readonly hasSeenAuth: boolean;
+}
+
+/** Applies a tail, committed or not, as `applyWholeLog` does. */
 export async function replay(
   state: StateStore,
   { entries, afterGap }: WalTail,
   doubts: Doubts,
-  memberId: string,
+  { memberId, hasSeenAuth }: ReplayedMember,
 ): Promise<void> {
   for (const entry of entries) await applyEntry(state, entry, doubts, memberId);
   if (afterGap === undefined) return;
   doubts.keys.lostWrites.add(ALL_KEYS);
+  // The file follows an `auth enable` by a moment. That needs root, and gives later writes a user.
+  const mayHaveAuth =
+    doubts.isAuthInDoubt ||
+    hasSeenAuth ||
+    state.auth().users.has(ROOT) ||
+    afterGap.some((entry) => decodeEntry(entry).command?.caller !== undefined);
   doubts.loseTrack();
+  doubts.authSwitch = mayHaveAuth;
   for (const entry of afterGap) await applyEntry(state, entry, doubts, memberId);
 }
 

@@ -27,6 +27,7 @@ import { SnapshotCheck, StateStore } from '../../store/state';
 import type { StoreTuning } from '../../store/tuning';
 import type { OnProgress } from '../file/progress';
 import { checkedPieces } from '../state/save';
+import { hasSeenAuth } from '../../store/replica';
 import { writeSnapshotFile } from '../file/snapshot-file';
 import { assessState, LOST_VALUE, type Assessed, type LostChanges } from './assess';
 import { collect, layoutOf, nothingCollected } from './collect';
@@ -91,7 +92,7 @@ export async function salvageDamaged(options: SalvageOptions): Promise<SalvageRe
   const open = (): Promise<StateStore> =>
     StateStore.open({ engine, clusterId, storesIndex: false, ...(tuning && { tuning }) });
   const state = await afterRaise(await open(), tail);
-  await replay(state, tail, doubts, memberId);
+  await replay(state, tail, doubts, { memberId, hasSeenAuth: await hasSeenAuth(options.disk) });
   const lost = await stillLost(state, assessed).finally(() => state.close());
   const auth = usableAuth(state.auth(), doubts, options);
   const losses = describeLosses(assessed, auth);

@@ -19,3 +19,4 @@ export { forgetOwnLog } from './recovery/own-log';
 export { markProvisional } from './recovery/provisional-revision';
 export { HELLO_SCHEMA } from './join-parts';
 export { isSoleVoter } from './replica-state';
+export { hasSeenAuth } from './membership/auth-evidence';

@@ -115,6 +115,7 @@ t.test('snapshot salvage saves a corrupt single member, and says what it lacks',
       each.isFile() ? readFileSync(join(each.parentPath, each.name)).toString('hex') : each.name,
     );
   const before = contents().join();
+  writeFileSync(file, '');
   t.match(await salvage(file), { exitCode: 0, stdout: /1 keys.*\nComplete/ });
   t.ok(contents().join() === before, 'the directory is unchanged');
   t.match(await salvage(file), { exitCode: 1, stderr: /exists.*--force/ });
@@ -126,6 +127,8 @@ t.test('snapshot salvage saves a corrupt single member, and says what it lacks',
   writeFileSync(memberFile, identity);
 
   rmSync(join(member, 'wal'), { recursive: true });
+  t.match(await salvage(file, '--force'), { exitCode: 2 }, 'authentication was never on');
+  writeFileSync(join(member, 'auth-seen.json'), '');
   t.match(await salvage(file, '--force'), { exitCode: 1, stderr: /--allow-auth-off/ });
   const partial = await salvage(file, '--force', '--allow-auth-off', '-o', 'json');
   t.equal(partial.exitCode, 2);

@@ -13,6 +13,15 @@ type Options = Pick<ReplicaOptions, 'disk' | 'logger'> & {
   readonly config: Pick<ReplicaConfig, 'clusterId' | 'awaitsAuthentication'>;
 };
 
+/** Whether the member on `disk` has ever known authentication to be enabled. */
+export async function hasSeenAuth(disk: Options['disk']): Promise<boolean> {
+  // A file that cannot be read exists.
+  return disk.readFile(FILE).then(
+    (bytes) => bytes !== undefined,
+    () => true,
+  );
+}
+
 /** What a member knows of authentication beyond its state. */
 export class AuthEvidence {
   readonly #options: Options;
