@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { copyToScratch } from '../../base/files/durable';
+import { isVacant } from '../../base/files/vacant';
 import { RealDisk } from '../../base/node';
 import { lockForReading } from '../../base/node/disk/directory-lock';
 import { inspectLog } from '../../raft';
@@ -101,7 +102,7 @@ function onlyMember(directory: string): string {
 /** An earlier backup may have what the damage has lost, so only `force` replaces one. */
 async function checkTarget(target: string, kept: readonly string[], force: boolean): Promise<void> {
   await prepareTarget(target, true);
-  if (!force && existsSync(target)) {
+  if (!force && !isVacant(target)) {
     throw new CommandError(`${target} exists. Choose another name, or pass --force to replace it.`);
   }
   const parent = realpathSync(dirname(resolve(target))) + sep;

@@ -39,6 +39,9 @@ t.test('a user gets the name, the groups and the expiry, and then what is bound'
 
   writeFileSync(join(root, 'piped'), (await issue('bob', '-')).stdout);
   t.match(await new Kubectl(join(root, 'piped')).ok(['auth', 'whoami']), 'bob');
+  writeFileSync(join(root, 'mktemp'), '');
+  t.match(await issue('Zoë O’Neil, Jr. <zoe@example.com>', join(root, 'mktemp')), { exitCode: 0 });
+  t.equal(statSync(join(root, 'mktemp')).mode & 0o777, 0o600);
   t.match(await issue('bob', file), { exitCode: 1, stderr: 'already exists' });
   t.equal(readFileSync(file, 'utf8'), text);
   t.match(await issue('bob', join(root, 'x'), '--group=system:masters'), { stderr: 'bypasses' });

@@ -1,8 +1,8 @@
 /** `keelson kubeconfig`. */
-import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { quoteForShell } from '../../../base/encoding/shell';
 import { CommandError, describeFailure } from '../../../base/failure';
+import { isVacant } from '../../../base/files/vacant';
 import { RealClock } from '../../../base/node';
 import { issueUserKubeconfig } from '../../../admin/user-kubeconfig';
 import { writePrivateFile } from '../../../setup/data-dir/data-directory';
@@ -35,7 +35,7 @@ export async function runKubeconfig(
 }
 
 function createFile(path: string, text: string): void {
-  if (existsSync(path)) {
+  if (!isVacant(path)) {
     throw new CommandError(`${path} already exists. Delete it, or choose another file.`);
   }
   try {
