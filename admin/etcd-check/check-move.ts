@@ -1,6 +1,7 @@
 /** Reports what would fail or differ if a member of etcd moved to keelson. It changes nothing. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { CommandError } from '../../base/failure';
+import { isVolumeEntry } from '../../base/files/member-entries';
 import { isEtcdSnapshot } from '../../backup/file/snapshot-file';
 import { servedPeerTls } from '../../runtime/replica/ports';
 import {
@@ -59,7 +60,7 @@ async function* checkFile(backup: string): AsyncGenerator<Finding> {
 
 function* checkDirectory(bootstrap: BootstrapFlags): Generator<Finding> {
   const { dataDir, directory } = etcdPaths(bootstrap);
-  if (existsSync(directory) && readdirSync(directory).some((name) => name !== 'lost+found')) {
+  if (existsSync(directory) && !readdirSync(directory).every(isVolumeEntry)) {
     throw new CommandError(`${directory} is not empty, so the conversion could not create it`);
   }
   if (hasEtcdData(dataDir)) return;

@@ -12,3 +12,11 @@ const TEMPORARY = /(\.keelson-\d+)?\.tmp$/;
 export function isMemberEntry(name: string): boolean {
   return NAMES.some((names) => names.test(name.replace(TEMPORARY, '')));
 }
+
+/** What file systems, Finder and git's users put into a directory that counts as empty. */
+const VOLUME_ENTRY = /^(lost\+found|\.snapshots?|\.zfs|\.DS_Store|\.(git)?keep)$/;
+
+/** Whether a new volume or an empty folder may have this entry. */
+export function isVolumeEntry(name: string): boolean {
+  return VOLUME_ENTRY.test(name);
+}

@@ -6,6 +6,7 @@
  * snapshot, means lost data and not an interrupted first start (R66).
  */
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
+import { isVolumeEntry } from '../../base/files/member-entries';
 import { areLogMarks, type LogMarks } from '../../base/log-marks';
 import type { Disk } from '../../base/ports/disk';
 import { simpleConfState, type Index, type Term } from '../core';
@@ -29,7 +30,7 @@ export const WAL_DIRECTORY = 'wal';
 /** The marks of the founders' logs, one on each line. */
 const AGREED_LOGS_FILE = 'founders';
 /** A first start that is undone may leave `peer-runs.json`. */
-const BEFORE_FIRST_SNAPSHOT = /^(lock|lost\+found|wal|snapshot\.tmp|peer-runs\.json(\.tmp)?)$/;
+const BEFORE_FIRST_SNAPSHOT = /^(lock|wal|snapshot\.tmp|peer-runs\.json(\.tmp)?)$/;
 
 /** What to do about a cluster that will never have a quorum again. */
 export const LOST_MAJORITY_REMEDY =
@@ -97,7 +98,7 @@ async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory>
   const names = await disk.list('');
   if (await hasRun(options, names)) throw unusable(options, `its snapshot is missing. ${REMEDY}`);
   if (options.mustExist === true) throw noMemberError(options);
-  const stranger = names.find((name) => !BEFORE_FIRST_SNAPSHOT.test(name));
+  const stranger = names.find((name) => !BEFORE_FIRST_SNAPSHOT.test(name) && !isVolumeEntry(name));
   if (stranger !== undefined) {
     throw unusable(options, `a new member needs an empty directory, but it has "${stranger}"`);
   }

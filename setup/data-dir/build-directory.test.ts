@@ -36,9 +36,13 @@ t.test("a user's directory of the same name is left alone", async (t) => {
 });
 
 t.test('an empty directory is filled in place, also through a link', async (t) => {
-  const parent = t.testdir({ volume: { 'lost+found': {} }, link: t.fixture('symlink', 'volume') });
+  const volume = { 'lost+found': {}, '.snapshot': {}, '.DS_Store': '', '.gitkeep': '' };
+  const parent = t.testdir({ volume, link: t.fixture('symlink', 'volume') });
   await restore(join(parent, 'link'));
-  t.same(readdirSync(join(parent, 'volume')).sort(), ['cluster.json', 'lost+found']);
+  t.same(
+    readdirSync(join(parent, 'volume')).sort(),
+    [...Object.keys(volume), 'cluster.json'].sort(),
+  );
   await t.rejects(restore(join(parent, 'link')), /is not empty/);
 });
 

@@ -15,6 +15,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { move, syncDirectory } from '../../base/files/durable';
+import { isVolumeEntry } from '../../base/files/member-entries';
 import { HeldDirectory, lockDirectory, RealDisk } from '../../base/node';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { dataPaths, holdDirectory, makePrivateDirectory, type DataPaths } from './data-directory';
@@ -63,11 +64,11 @@ async function buildIn<T>(build: Build, fill: (paths: DataPaths) => Promise<T>):
   const target = join(parent.anchored, isInPlace ? '' : basename(root));
   const path = buildingPath(isInPlace ? join(target, 'keelson') : target, operation);
   if (isInPlace) await clearFirstStart(parent);
-  const ignored = isInPlace ? ['lost+found', basename(path), ...movedUp(path)] : [];
+  const ignored = isInPlace ? [basename(path), ...movedUp(path)] : [];
   if (isInPlace && hasOnlyStartLog(join(target, 'logs'))) ignored.push('logs');
-  const others = existsSync(target)
-    ? readdirSync(target).filter((it) => !ignored.includes(it))
-    : [];
+  const isIgnored = (name: string): boolean =>
+    ignored.includes(name) || (isInPlace && isVolumeEntry(name));
+  const others = existsSync(target) ? readdirSync(target).filter((it) => !isIgnored(it)) : [];
   if (others.length > 0) build.requireRoom(others);
   const taken = await takeOver(path);
   if (taken === undefined) {

@@ -1,7 +1,7 @@
 /** `member.json` in the directory of a member: whose data lies there. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isMemberEntry } from '../../base/files/member-entries';
+import { isMemberEntry, isVolumeEntry } from '../../base/files/member-entries';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode } from '../../base/node/errors';
 import type { RealDisk } from '../../base/node/disk/real-disk';
@@ -83,10 +83,14 @@ export function lacksData(directory: string): boolean {
   return ['wal', 'state'].every((name) => isAbsentOrEmpty(join(directory, name)));
 }
 
+function entriesOf(directory: string): readonly string[] {
+  return readdirSync(directory).filter((entry) => !isVolumeEntry(entry));
+}
+
 /** A volume that is not mounted leaves an empty directory. */
 function isAbsentOrEmpty(path: string): boolean {
   try {
-    return readdirSync(path).every((entry) => entry === 'lost+found');
+    return entriesOf(path).length === 0;
   } catch {
     // Whatever cannot be listed may be data, and the start reports it.
     return !existsSync(path);
@@ -145,8 +149,7 @@ export function lineageOf(directory: string): readonly string[] {
 }
 
 /** A crash in the first moment leaves member.json under the name that it is written by. */
-const IN_EMPTY_DIRECTORY =
-  /^(lock|lost\+found|(healing-id|first-start\.json)(\.tmp)?)$|^member\.json\./;
+const IN_EMPTY_DIRECTORY = /^(lock|(healing-id|first-start\.json)(\.tmp)?)$|^member\.json\./;
 /** Marks the data of a cluster or of etcd, or an unfinished restore. */
 const OTHER_DATA =
   /^(member|(cluster|up)\.json|keelson\.(restoring|initializing)|\.keelson-unfinished)$/;
@@ -156,7 +159,7 @@ type OtherFiles = 'allowed' | 'rejected';
 
 /** Throws unless the directory is a member's, or can become one. */
 export function checkMemberDirectory(directory: string, otherFiles: OtherFiles): void {
-  const entries = readdirSync(directory).filter((entry) => !IN_EMPTY_DIRECTORY.test(entry));
+  const entries = entriesOf(directory).filter((entry) => !IN_EMPTY_DIRECTORY.test(entry));
   // After the listing, because another process may be creating the member.
   if (existsSync(join(directory, 'member.json'))) return;
   const isInTheWay = (entry: string): boolean =>
@@ -185,7 +188,7 @@ export function blocksNewMember(directory: string, entry: string): boolean {
 
 /** The files of a first start that ended before it had an identity, if there is nothing else. */
 export function leftByFirstStart(directory: string): readonly string[] {
-  const entries = readdirSync(directory).filter((entry) => entry !== 'lost+found');
+  const entries = entriesOf(directory);
   const isLeft = (entry: string): boolean => IN_EMPTY_DIRECTORY.test(entry) && isMemberEntry(entry);
   return entries.every(isLeft) && !hasForeignLock(directory) ? entries : [];
 }
