@@ -1,5 +1,5 @@
 /** Any JavaScript value is restored exactly, or its snapshot fails or reports the loss. */
-import { types } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import t from 'tap';
@@ -124,13 +124,29 @@ const INEXACT: readonly (readonly [unknown, RegExp])[] = [
   [withProperty(new Date(0), PLAIN), /Date with properties/],
   [withProperty(Buffer.alloc(1), PLAIN), /with properties/],
   [Object.assign(/x/g, { lastIndex: 1 }), /lastIndex/],
-  [memory.subarray(1), /part of a buffer/],
+  [[memory, memory.subarray(1)], /share memory/],
   [[memory, memory.buffer], /share memory/],
   [[Buffer.from(memory.buffer, 0, 4), Buffer.from(memory.buffer, 3, 4)], /share memory/],
   [new Uint8Array(new SharedArrayBuffer(1)), /shared or resizable/],
 ];
 
 const runs = { numRuns: isLongRun ? 50_000 : 1_000 };
+
+t.test('a view on part of a buffer is restored with its elements', (t) => {
+  const views = [
+    structuredClone(Buffer.from('cloned with its pool')),
+    Float32Array.of(1.5, 2.5, 3.5).subarray(1, 2),
+    Float16Array.of(1, 2, 3).subarray(1),
+    new DataView(Uint8Array.of(1, 2, 3).buffer, 1),
+  ];
+  const restored = roundTrip(views) as typeof views;
+  t.ok(isDeepStrictEqual(restored, views));
+  t.ok(
+    restored.every(({ buffer, byteLength }) => buffer.byteLength === byteLength),
+    'no more',
+  );
+  t.end();
+});
 
 t.test('any graph of plain data is restored exactly (R49)', (t) => {
   const formats = new Set<number>();

@@ -13,7 +13,7 @@ import { isOptions, show } from '../../base/arguments/check-fields';
 /** `v8.deserialize` recurses, and must not run out of stack where `v8.serialize` did not. */
 const DEPTH_MAX = 1_000;
 const NATIVE_CLASS = /^function (\w+)\(\) \{ \[native code\] \}$/;
-const VIEW_CLASS = /^(Buffer|DataView|(Big)?(Int|Uint)\d+(Clamped)?Array|Float(32|64)Array)$/;
+const VIEW_CLASS = /^(Buffer|DataView|(Big)?(Int|Uint)\d+(Clamped)?Array|Float(16|32|64)Array)$/;
 
 /** The result of {@link surveyState}. */
 export interface Survey {
@@ -106,7 +106,7 @@ class Walk implements Survey {
 
   #visitBuiltIn(value: object, name: string | undefined): void {
     if (ArrayBuffer.isView(value) && VIEW_CLASS.test(name ?? '')) {
-      this.#visitView(value, name === 'Buffer');
+      this.#visitView(value);
       return;
     }
     let ownKeys = 0;
@@ -129,10 +129,12 @@ class Walk implements Survey {
     if (Reflect.ownKeys(value).length > ownKeys) this.#reject(`a ${name} with properties`);
   }
 
-  /** A `Buffer` stands for its bytes, since Node.js decides where in a pool they are. */
-  #visitView(view: ArrayBufferView, isBuffer: boolean): void {
+  /**
+   * A view stands for its elements. Node.js decides where in a pool a `Buffer` is, and its clone or
+   * a typed array over it is in that pool too.
+   */
+  #visitView(view: ArrayBufferView): void {
     const { buffer, byteOffset, byteLength } = view;
-    if (!isBuffer && byteLength < buffer.byteLength) this.#reject('a view on part of a buffer');
     // Listing the keys of a typed array would make a string for each element.
     const hasProperties = types.isTypedArray(view)
       ? !isDeepStrictEqual(view, view.subarray())
