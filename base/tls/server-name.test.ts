@@ -24,3 +24,23 @@ t.test('a name that ends in a number must be an alternative name', async (t) => 
     }
   }
 });
+
+t.test('wildcards, IP addresses and capitals match, also without a subject', async (t) => {
+  const validity = { nowMs: Date.now(), validDays: 1 };
+  const authority = await createAuthority({ commonName: 'ca', ...validity });
+  const { certificate } = await issueCertificate(authority, {
+    commonName: 'unused',
+    dnsNames: ['*.etcd.default.svc', 'Node-1.Example.com', 'etcd_1'],
+    organizations: [],
+    ipAddresses: ['10.0.0.1', 'fd00::1'],
+    usages: ['server'],
+    ...validity,
+  });
+  const shown = new X509Certificate(certificate).toLegacyObject();
+  const names = ['etcd-0.etcd.default.svc', 'node-1.example.com.', 'etcd_1'];
+  for (const host of [...names, '10.0.0.1', 'fd00::1', 'fd00:0:0:0:0:0:0:1']) {
+    for (const each of [shown, { ...shown, subject: undefined as never }]) {
+      t.equal(checkAlternativeNames(host, each), undefined, host);
+    }
+  }
+});

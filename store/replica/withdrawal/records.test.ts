@@ -33,7 +33,13 @@ t.test('a record covers the certificates of its member, and none that others nee
     t.notOk(covers('c', memberIdName(SUCCESSOR)));
     t.notOk(covers('a', 'localhost'));
     t.notOk(covers('a', 'b', 'c'), 'shared by all members');
+    t.notOk(covers('a', 'b', 'c', memberIdName(REMOVED)), 'with the name that member add prints');
+    t.notOk(covers(memberIdName(REMOVED), memberIdName(SUCCESSOR)), 'shared by two IDs');
+    t.ok(covers('c', 'a', memberIdName(REMOVED)), 'its host has the name of a member');
+    t.notOk(covers('*.example.com', 'store'), 'a wildcard');
   }
+  const own = { dnsNames: ['c', memberIdName(REMOVED)] };
+  t.ok(isWithdrawn(own, marks, tableOf('c')), 'only its successor remains');
   const all = new Set(['name=a', 'name=b']);
   t.notOk(isWithdrawn({ dnsNames: ['a', 'b'] }, all, tableOf('a', 'b')), 'each was replaced');
   t.end();

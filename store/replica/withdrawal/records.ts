@@ -70,13 +70,18 @@ export function isWithdrawn(
   { members }: Pick<MemberTable, 'members'>,
 ): boolean {
   if (serialNumber !== undefined && marks.has(`serial=${serialNumber}`)) return true;
-  const memberId = memberIdIn(dnsNames);
-  if (memberId !== undefined) return marks.has(`id=${memberId}`);
   const names = [...new Set(dnsNames.map((name) => name.toLowerCase()))];
+  const remaining = [...members.values()].map(({ name }) => name.toLowerCase());
   const withdrawn = names.filter((name) => marks.has(`name=${name}`));
-  const inUse = names.filter((name) =>
-    [...members.values()].some((member) => member.name.toLowerCase() === name),
-  );
+  const inUse = names.filter((name) => remaining.includes(name));
+  const ids = names.flatMap((name) => ID_NAME.exec(name)?.[1] ?? []);
+  if (ids.length > 0) {
+    // One name does not show sharing here: a member's own also has its host, which may be a name.
+    const isOfAll =
+      remaining.every((name) => inUse.includes(name)) &&
+      inUse.some((name) => !withdrawn.includes(name));
+    return !isOfAll && ids.every((id) => marks.has(`id=${id}`));
+  }
   const isShared = inUse.length > 0 && new Set([...withdrawn, ...inUse]).size > 1;
   return withdrawn.length > 0 && !isShared;
 }
