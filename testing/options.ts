@@ -83,26 +83,28 @@ export function checkRequirements(caller: string, options: ApiOptions): void {
 
 /** Validates options, and encodes them for the server's thread. Throws a `TypeError`. */
 export function encodeOptions(given: KeelsonOptions): string {
-  checkFields('startKeelson', given, OPTION_RULES);
-  const options = runsImages(given)
-    ? { ...given, images: given.images ?? {}, workloads: given.workloads ?? true }
-    : given;
+  const checked = checkFields('startKeelson', given, OPTION_RULES);
+  const options = runsImages(checked)
+    ? { ...checked, images: checked.images ?? {}, workloads: checked.workloads ?? true }
+    : checked;
   checkRequirements('startKeelson', options);
-  if (typeof options.webhooks === 'object') {
-    checkFields('startKeelson webhooks', options.webhooks, { host: STRING, port: PORT });
-  }
+  const webhooks =
+    typeof options.webhooks === 'object'
+      ? checkFields('startKeelson webhooks', options.webhooks, { host: STRING, port: PORT })
+      : options.webhooks;
   // JSON, unlike a structured clone, treats dates and undefined fields as any client would.
   return JSON.stringify({
     ...options,
+    webhooks,
     manifests: options.manifests?.map(pathOrObject),
     // The thread's own copy dates from its first server.
     env: options.images && process.env,
   });
 }
 
-/** Throws a `TypeError` for invalid options. */
-export function checkUser(user: UserOptions): void {
-  checkFields('addUser', user, { name: { ...STRING, isRequired: true }, groups: STRINGS });
+/** Returns a copy, or throws a `TypeError` for invalid options. */
+export function checkUser(user: UserOptions): UserOptions {
+  return checkFields('addUser', user, { name: { ...STRING, isRequired: true }, groups: STRINGS });
 }
 
 function pathOrObject(source: string | URL | object): string | object {

@@ -1,6 +1,10 @@
-/** Every public function and method rejects an unknown option and a wrong type, without effect. */
-import { readdirSync } from 'node:fs';
+/**
+ * Every public function and method rejects an unknown option and a wrong type, without effect. It
+ * obeys valid options in any kind of object.
+ */
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { runInNewContext } from 'node:vm';
 import t, { type Test } from 'tap';
 import { reserveAddress } from '../base/test-support/free-ports';
 import { explore, startCluster, startKeelson } from './index';
@@ -36,6 +40,100 @@ async function checkRows(t: Test, rows: readonly Row[]): Promise<void> {
 function beside(required: object, options: object): never {
   return { ...required, ...options } as never;
 }
+
+/** The options as getters of a class, which a spread and JSON would drop. */
+function asGetters<Options extends object>(options: Options): Options {
+  const getters = Object.entries(options).map(
+    ([name, value]) => [name, { get: (): unknown => value }] as const,
+  );
+  return Object.create(
+    Object.create(Object.prototype, Object.fromEntries(getters)) as object,
+  ) as Options;
+}
+
+const FORMS: Record<string, <Options extends object>(options: Options) => Options> = {
+  frozen: Object.freeze,
+  'without a prototype': (options) => Object.assign(Object.create(null) as object, options),
+  'of another realm': (options) => Object.assign(runInNewContext('({})') as object, options),
+  proxied: (options) => new Proxy(options, {}),
+  getters: asGetters,
+};
+
+t.test('the store obeys options in any kind of object', async (t) => {
+  const codec = {
+    encode: (value: string) => `<${value}`,
+    decode: (bytes: Buffer) => bytes.toString().slice(1),
+  };
+  for (const [name, as] of Object.entries(FORMS)) {
+    await using store = await openStore(as({ requestTimeoutMs: 30_000 }));
+    const view = store.values('/', as({ codec }));
+    for (const key of ['a', 'b']) await view.set(key, key, as({ ttlSeconds: 600 }));
+    const { keyValues } = await store.list(as({ prefix: '/' }), as({ limit: 1 }));
+    t.same(
+      keyValues.map(({ value, leaseId }) => [String(value), leaseId === NO_ID]),
+      [['<a', false]],
+      name,
+    );
+    t.match(await Array.fromAsync(view.iterate(as({ prefix: 'b' }))), { length: 1 }, name);
+    const signal = AbortSignal.abort(new Error('aborted'));
+    await t.rejects(
+      store.locks.request('lock', as({ signal }), () => 1),
+      /aborted/,
+      name,
+    );
+  }
+  const directory = t.testdir({ '.snapshot': {} });
+  const slow = Promise.withResolvers<string>();
+  const logger = {
+    ...console,
+    info: (message: string) => /slow/.test(message) && slow.resolve(message),
+  };
+  await using shared = await openStore(
+    asGetters({ directory, shared: true, slowRequestMs: 1e-9, logger }),
+  );
+  await shared.put('key', 'value');
+  t.match(await slow.promise, 'slow');
+});
+
+t.test('a class may be the options and the state machine of a Raft member', async (t) => {
+  class Counter {
+    readonly directory: string;
+    #count = 0;
+    constructor(directory: string) {
+      this.directory = directory;
+    }
+    apply(): number {
+      return ++this.#count;
+    }
+    snapshot(): number {
+      return this.#count;
+    }
+    restore(count: number): void {
+      this.#count = count;
+    }
+  }
+  const directory = join(t.testdir(), 'é $x %41#?');
+  for (const name of ['lost+found', '.snapshot'])
+    mkdirSync(join(directory, name), { recursive: true });
+  const member = { id: 'a', members: { a: await reserveAddress() }, bootstrap: true };
+  {
+    await using node = await startRaftNode(Object.assign(new Counter(directory), member));
+    t.equal(await node.propose('add'), 1);
+  }
+  const salvaged = new Counter(directory);
+  await salvageRaftState(salvaged);
+  t.equal(salvaged.snapshot(), 1);
+});
+
+t.test('the test kit obeys inherited options, and those of the global fetch', async (t) => {
+  await using k = await startKeelson(asGetters({ kubernetesVersion: '1.33' }));
+  t.has(await (await k.fetch('/version', { redirect: 'manual' })).json(), { minor: '33' });
+  const user = await k.addUser(asGetters({ name: 'dev', groups: ['team'] }));
+  const body = new Blob(['{"kind":"SelfSubjectReview"}']).stream();
+  const path = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
+  const review = await user.fetch(path, { method: 'POST', body, duplex: 'half' });
+  t.has(await review.json(), { status: { userInfo: { username: 'dev', groups: ['team'] } } });
+});
 
 t.test('keelson/store', async (t) => {
   const root = t.testdir();

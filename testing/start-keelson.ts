@@ -93,8 +93,7 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
     },
     addUser: async (user) => {
       checkRunning('addUser');
-      checkUser(user);
-      const tls = await thread.call('addUser', id, user);
+      const tls = await thread.call('addUser', id, checkUser(user));
       checkRunning('addUser');
       return clients.add(user.name, tls);
     },

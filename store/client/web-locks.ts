@@ -111,9 +111,9 @@ export function webLocksOf(host: LockHost): WebLocks {
   return locks;
 }
 
-function toRequest(given: unknown, options: WebLockOptions): Request {
+function toRequest(given: unknown, givenOptions: WebLockOptions): Request {
   checkArgument(CALLER, 'name', given, NAME);
-  checkFields(CALLER, options, RULES);
+  const options = checkFields(CALLER, givenOptions, RULES);
   const name = given as string;
   const { mode = 'exclusive', ifAvailable = false, steal = false, signal } = options;
   if (name.startsWith('-')) throw unsupported('a name that starts with "-" is reserved');

@@ -3,12 +3,16 @@ import type { IncomingMessage } from 'node:http';
 import type { Agent } from 'node:https';
 import { Readable } from 'node:stream';
 import { types } from 'node:util';
-import { checkFields, SIGNAL, STRING, type Rule } from '../../base/arguments/check-fields';
+import { checkFields, oneOf, SIGNAL, STRING, type Rule } from '../../base/arguments/check-fields';
 import { sendRequest } from '../../base/node/network/http-request';
 
 /** As for the global `fetch`, but `body` may also be a value to send as JSON. */
 export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'signal'> {
   readonly body?: RequestInit['body'] | object;
+  /** The global `fetch` requires this for a stream. It has no effect. */
+  readonly duplex?: 'half';
+  /** No redirect is ever followed. */
+  readonly redirect?: 'manual';
 }
 
 const BODILESS_STATUSES = [204, 205, 304];
@@ -27,6 +31,8 @@ const INIT_RULES: Record<keyof FetchInit, Rule> = {
     accepts: (value) => typeof value === 'object' && value !== null,
   },
   body: BODY,
+  duplex: oneOf('half'),
+  redirect: oneOf('manual'),
   // The type of the global `fetch` allows null.
   signal: { ...SIGNAL, accepts: (value) => value === null || SIGNAL.accepts(value) },
 };

@@ -56,24 +56,26 @@ const COLLECTION_RULES = { resource: required(STRING), namespace: STRING };
 export function objectCalls(clientFor: (method: string) => ObjectClient): ObjectCalls {
   return {
     apply: async (given: unknown, options: ApplyOptions = {}) => {
-      checkFields('apply', options, { fieldManager: STRING, force: BOOLEAN, subresource: STRING });
-      const stored = await clientFor('apply').applyAll(manifestsOf(given), options);
+      const rules = { fieldManager: STRING, force: BOOLEAN, subresource: STRING };
+      const checked = checkFields('apply', options, rules);
+      const stored = await clientFor('apply').applyAll(manifestsOf(given), checked);
       const isList = isOptions(given) && 'items' in given && String(given['kind']).endsWith('List');
       return isOptions(given) && !isList ? stored[0] : stored;
     },
     get: async (target) => clientFor('get').get(objectTarget('get', target)),
     list: async (target) => {
-      checkFields('list', target, {
+      const checked = checkFields('list', target, {
         ...COLLECTION_RULES,
         labelSelector: SELECTOR,
         fieldSelector: SELECTOR,
       });
-      return clientFor('list').list(target);
+      return clientFor('list').list(checked);
     },
     delete: async (target, options = {}) => {
       const propagationPolicy = oneOf('Background', 'Foreground', 'Orphan');
-      checkFields('delete', options, { propagationPolicy, gracePeriodSeconds: SECONDS });
-      await clientFor('delete').delete(objectTarget('delete', target), options);
+      const rules = { propagationPolicy, gracePeriodSeconds: SECONDS };
+      const checked = checkFields('delete', options, rules);
+      await clientFor('delete').delete(objectTarget('delete', target), checked);
     },
   } as ObjectCalls;
 }

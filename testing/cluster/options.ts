@@ -25,9 +25,9 @@ export interface ClusterOptions
 
 const API_SERVERS_MAX = 16;
 
-/** Throws a `TypeError` for invalid options. */
-export function checkClusterOptions(options: ClusterOptions): void {
-  checkFields('startCluster', options, {
+/** Returns a copy, or throws a `TypeError` for invalid options. */
+export function checkClusterOptions(given: ClusterOptions): ClusterOptions {
+  const options = checkFields('startCluster', given, {
     replicas: oneOf(1, 3, 5, 7),
     apiservers: {
       expected: `an integer from 1 to ${API_SERVERS_MAX}`,
@@ -47,4 +47,5 @@ export function checkClusterOptions(options: ClusterOptions): void {
   if (options.enableFaults === true && !options.workloads && (options.apiservers ?? 1) > 1) {
     throw new TypeError('startCluster: "enableFaults" requires a single API server');
   }
+  return options;
 }

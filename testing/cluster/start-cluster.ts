@@ -18,13 +18,13 @@ type Thread = KitThread<ClusterHost>;
  * rejects, no process, thread or temporary file is left.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  checkClusterOptions(options);
+  const checked = checkClusterOptions(options);
   if (process.platform === 'win32') {
     throw new Error('startCluster needs Linux or macOS. On Windows, use startKeelson.');
   }
   const thread: Thread = new KitThread('kit-cluster');
   try {
-    return handleOf(thread, await thread.call('start', JSON.stringify(options)));
+    return handleOf(thread, await thread.call('start', JSON.stringify(checked)));
   } catch (error) {
     await stopThread(thread);
     throw error;
@@ -69,8 +69,8 @@ function handleOf(thread: Thread, info: ClusterInfo): Cluster {
     apiservers: info.apiservers,
     addUser: async (user) => {
       checkRunning('addUser');
-      checkUser(user);
-      return clients.add(user.name, await thread.call('addUser', user));
+      const checked = checkUser(user);
+      return clients.add(checked.name, await thread.call('addUser', checked));
     },
     leader: async (options = {}) => {
       checkRunning('leader');

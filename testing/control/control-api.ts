@@ -117,8 +117,8 @@ export function controlApi(
     waitFor: waitForOn(clientFor),
     requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
     watches: async (match) => items('watches', 'watches', queryOf('watches', match)),
-    findings: async (options = {}) => {
-      checkFields('findings', options, {
+    findings: async (given = {}) => {
+      const options = checkFields('findings', given, {
         acrossResets: BOOLEAN,
         finalizerMs: WHOLE_MS,
         workloads: BOOLEAN,

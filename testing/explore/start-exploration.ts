@@ -52,12 +52,12 @@ const PATH = {
  * only if it cannot run. Either way no process is left. See docs/kubernetes/explore.md.
  */
 export async function explore(options: ExploreOptions): Promise<ExploreResult> {
-  checkOptions(options);
-  const { scenario, cwd, env } = options;
+  const checked = checkOptions(options);
+  const { scenario, cwd, env } = checked;
   const thread = new KitThread<ExploreCalls>('kit-explore');
   try {
     return await thread.call('explore', {
-      ...options,
+      ...checked,
       scenario: pathOf(scenario),
       cwd: cwd === undefined ? undefined : pathOf(cwd),
       env: { ...process.env, ...env },
@@ -71,8 +71,8 @@ function pathOf(path: string | URL): string {
   return typeof path === 'string' ? resolve(path) : fileURLToPath(path.href);
 }
 
-function checkOptions(options: ExploreOptions): void {
-  checkFields('explore', options, {
+function checkOptions(options: ExploreOptions): ExploreOptions {
+  return checkFields('explore', options, {
     scenario: { ...PATH, isRequired: true },
     command: {
       expected: "an array of a program and its arguments, such as ['node', 'operator.js']",

@@ -54,7 +54,7 @@ export async function salvageRaftState<Command, State>(
     return await salvageState({
       directory,
       disk,
-      machine: { apply, restore },
+      machine: { apply: apply.bind(options), restore: restore.bind(options) },
       idOf: (clusterId, name) => toMemberId(memberIdOf(clusterId, name)),
       logger,
     }).finally(close);

@@ -124,7 +124,11 @@ function settingsOf(options: StartRaftNodeOptions): Settings {
     idOf,
     isJoining: options.join === true,
     mustExist: options.bootstrap === false && options.join !== true,
-    machine: { apply, snapshot, restore },
+    machine: {
+      apply: apply.bind(options),
+      snapshot: snapshot.bind(options),
+      restore: restore.bind(options),
+    },
     settings: {
       ...RAFT_PROFILES[options.profile ?? 'default'],
       maxLearners: RAFT_LIMITS.learnersMax,

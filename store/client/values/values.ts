@@ -82,10 +82,10 @@ export class Values<Value, Input = Value> {
   /** @internal Users call `store.values`. */
   constructor(host: ValuesHost, prefix: string, options: ValuesOptions<Value, Input>) {
     checkArgument('values', 'prefix', prefix, TEXT);
-    checkFields('values', options, VIEW_RULES);
+    const checked = checkFields('values', options, VIEW_RULES);
     this.prefix = prefix;
     this.#host = host;
-    this.#format = new ValueFormat(prefix, { ...options });
+    this.#format = new ValueFormat(prefix, checked);
     internals.set(this, { host, format: this.#format });
   }
 
@@ -199,8 +199,7 @@ export class Values<Value, Input = Value> {
 
   /** Like `list`, but it reads page by page. */
   iterate(query: EntryQuery = {}): AsyncIterable<ValueEntry<Value>> {
-    checkFields('iterate', query, QUERY_RULES);
-    return this.#entries({ ...query });
+    return this.#entries(checkFields('iterate', query, QUERY_RULES));
   }
 
   /** Every change from now on, or from `startRevision`. It fails if that history is compacted. */

@@ -48,12 +48,12 @@ interface BegunMember {
 
 /** Starts the member. If that fails, its thread has ended and its directory is free. */
 export async function openMember(given: DurableOptions): Promise<OpenedStore> {
-  checkOptions(given);
-  if (given.members !== undefined && given.selfHeal !== true) {
-    requireStartChoice('openStore', given);
+  const checked = checkOptions(given);
+  if (checked.members !== undefined && checked.selfHeal !== true) {
+    requireStartChoice('openStore', checked);
   }
   // The other founders may count on a member whose first start has ended halfway.
-  const options = hasBegunFounding(given) ? { ...given, bootstrap: true } : given;
+  const options = hasBegunFounding(checked) ? { ...checked, bootstrap: true } : checked;
   const { signal, requestTimeoutMs } = options;
   const peers = peerNetworkOf(peerOptionsOf(options));
   signal?.throwIfAborted();

@@ -235,13 +235,13 @@ export function peerNetworkOf(options: PeerOptions | undefined, parts?: Listener
   };
 }
 
-/** Throws a `TypeError` that names the first wrong option. */
-export function checkOptions(options: DurableOptions, caller = CALLER): void {
+/** Returns a copy, or throws a `TypeError` that names the first wrong option. */
+export function checkOptions(options: DurableOptions, caller = CALLER): DurableOptions {
   // First, because the other messages show the value.
   if (isOptions(options) && !['string', 'undefined'].includes(typeof options.joinPassword)) {
     throw new TypeError(`${caller}: "joinPassword" must be a string`);
   }
-  checkFields(caller, options, RULES);
+  const checked = checkFields(caller, options, RULES);
   if (options.holdFormat === true) {
     throw new TypeError(`${caller}: ${heldFormatRefusal('"holdFormat"')}`);
   }
@@ -265,8 +265,8 @@ export function checkOptions(options: DurableOptions, caller = CALLER): void {
       throw new TypeError(`${caller}: "shared" cannot be combined with "members"`);
     }
     checkArgument(caller, 'id', id, NAME);
-    checkMembers(caller, { ...options, id: id ?? '', members });
-    return;
+    checkMembers(caller, { ...checked, id: id ?? '', members });
+    return checked;
   }
   const names = [
     'join',
@@ -280,4 +280,5 @@ export function checkOptions(options: DurableOptions, caller = CALLER): void {
   ] as const;
   const stray = names.find((name) => options[name] !== undefined);
   if (stray !== undefined) throw new TypeError(`${caller}: "${stray}" requires "members"`);
+  return checked;
 }

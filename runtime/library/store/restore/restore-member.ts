@@ -57,11 +57,11 @@ export async function restoreMember(
 
 function taskOf(path: string, options: DurableOptions, given: RestoreStoreOptions): RestoreTask {
   checkArgument(CALLER, 'path', path, STRING);
-  checkOptions(options, CALLER);
+  const checked = checkOptions(options, CALLER);
   checkFields(CALLER, given, RULES);
   const { id = SOLE_ID, members, cluster = DEFAULT_CLUSTER } = options;
   // All of them become voters, even if this one had joined.
-  if (members !== undefined) checkMembers(CALLER, { ...options, id, members, join: false });
+  if (members !== undefined) checkMembers(CALLER, { ...checked, id, members, join: false });
   const directory = resolve(options.directory);
   rejectFile(directory);
   return {

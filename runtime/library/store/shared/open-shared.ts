@@ -21,10 +21,10 @@ const CHECK_INTERVAL_MS = 250;
 
 /** Resolves once a host has responded, in this process or another. */
 export async function openShared(
-  options: DurableOptions,
+  unchecked: DurableOptions,
   { keepsOldFormat = false } = {},
 ): Promise<{ readonly store: OpenedStore; readonly network: HostNetwork }> {
-  checkOptions(options);
+  const options = checkOptions(unchecked);
   const { signal, requestTimeoutMs } = options;
   signal?.throwIfAborted();
   const directory = await openSharedDirectory(planMember(options).directory);
