@@ -273,11 +273,12 @@ t.test('a misspelled resource to encrypt stops the start, and a reload', async (
   const clock = new ManualClock();
   const causes: unknown[] = [];
   const logger: Logger = { ...nullLogger, error: (_, fields) => causes.push(fields?.['cause']) };
+  const key = `{aesgcm: {keys: [{name: k, secret: ${Buffer.alloc(32).toString('base64')}}]}}`;
   const write = (...resources: string[]): void =>
     writeFileSync(
       file,
       'apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n' +
-        `resources: [{resources: ${JSON.stringify(resources)}, providers: [{identity: {}}]}]`,
+        `resources: [{resources: ${JSON.stringify(resources)}, providers: [${key}]}]`,
     );
   for (const [name, meant] of [
     ['secret', 'secrets'],

@@ -85,7 +85,7 @@ t.test('every accepted spelling of Secrets encrypts them', (t) => {
   t.end();
 });
 
-t.test('empty YAML documents do not count, and a second one is an error', (t) => {
+t.test('empty YAML documents do not count, and a second one is named', (t) => {
   const type = (kind: string) => `apiVersion: apiserver.config.k8s.io/v1\nkind: ${kind}`;
   const security =
     '{apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration}';
@@ -110,7 +110,10 @@ t.test('empty YAML documents do not count, and a second one is an error', (t) =>
   })) {
     t.strictSame(warningsOf(name, `---\n# hdr\n---\n${text}\n--- # end\n\n...\n`), [], name);
     for (const rest of [`---\n${text}`, '--- {a: [', '...\na: 1', '---\r\n---\r\na: 1']) {
-      t.throws(() => warningsOf(name, `${text}\n${rest}`), second, name);
+      const check = (): string[] => warningsOf(name, `${text}\n${rest}`);
+      // More rules or clusters would take back nothing that the first document allows.
+      if (/audit|Webhook/.test(name)) t.match(check(), [second], name);
+      else t.throws(check, second, name);
     }
   }
   const outer = admission(`path: ${file(`${security}\n---\n${security}`)}`);
@@ -123,71 +126,6 @@ t.test('an audit policy may be UTF-16', (t) => {
   const auditPolicyFile = file(utf16(policy('resources: [{group: "*"}]')));
   const log = { auditLogPath: 'unused', auditLogMaxsize: 1, auditLogMaxbackup: 0 };
   t.doesNotThrow(() => checkApiFiles({ ...log, auditPolicyFile }));
-  t.end();
-});
-
-t.test('an unknown field of an audit rule that resembles none is only warned of', (t) => {
-  const auditPolicyFile = file(policy('name: a, comment: b, resources: [{version: v1}]'));
-  const options = { auditPolicyFile, auditLogMaxsize: 1, auditLogMaxbackup: 0 };
-  const warnings: string[] = [];
-  checkApiFiles(options, (message) => warnings.push(message));
-  t.match(warnings, ['"rules[0].name"', '"rules[0].comment"', '"rules[0].resources[0].version"']);
-  t.end();
-});
-
-t.test('a near miss of a built-in name in an audit rule is an error', (t) => {
-  const of = (group: string, names: string) =>
-    `resources: [{group: "${group}", resources: [${names}]}]`;
-  const warningsOf = (rule: string): string[] => {
-    const warnings: string[] = [];
-    const limits = { auditLogMaxsize: 1, auditLogMaxbackup: 0 };
-    checkApiFiles({ ...limits, auditPolicyFile: file(policy(rule)) }, (message) =>
-      warnings.push(message),
-    );
-    return warnings;
-  };
-  for (const [rule, meant] of [
-    [of('', 'secret'), 'secrets'],
-    [of('', 'Secrets'), 'secrets'],
-    [of('', 'secrets.v1'), 'secrets'],
-    [of('', '"secrets, configmaps"'), 'secrets'],
-    [of('', 'serviceaccount/token'), 'serviceaccounts'],
-    [of('*', 'Secret'), 'secrets'],
-    [of('*', 'deployment'), 'deployments'],
-    [of('networking.k8s.io', 'ingress'), 'ingresses'],
-    [of('apps', 'secrets'), 'secrets'],
-    [of('', 'deployments'), 'deployments'],
-    [of('v1', 'secrets'), ''],
-    [of('core', ''), ''],
-    [of('app', '"*"'), 'apps'],
-    [of('rbac', 'roles'), 'rbac.authorization.k8s.io'],
-    ['verbs: [POST]', 'post'],
-    ['verbs: [deleteCollection]', 'deletecollection'],
-    [`verbs: [POST], ${of('', 'secrets')}`, 'create'],
-    ['verbs: [put], namespaces: [a]', 'update'],
-  ] as const) {
-    t.throws(() => warningsOf(rule), { message: `Did you mean "${meant}"` }, rule);
-  }
-  for (const rule of [
-    of('', 'secrets, pods/log, "pods/*", "*/status", "*", users, bindings, componentstatuses'),
-    of('*', 'secrets, widgets, modes'),
-    of('extensions', 'deployments, ingresses, networkpolicies, podsecuritypolicies'),
-    of('policy', 'podsecuritypolicies'),
-    of('metrics.k8s.io', 'pods, nodes'),
-    of('settings.k8s.io', ''),
-    of('app.k8s.io', 'applications'),
-    of('example.com', 'secret, secrets'),
-    of('networking.x-k8s.io', 'ingresses'),
-    of('gateway.networking.k8s.io', 'gateways'),
-    of('authentication.k8s.io', 'tokenreviews, userextras/scopes, uids'),
-    of('authorization.k8s.io', 'subjectaccessreviews, selfsubjectaccessreviews'),
-    'verbs: [impersonate, bind, escalate, use, approve, sign, proxy, connect, post]',
-    'verbs: [post, put, head, options], nonResourceURLs: ["*"]',
-    `verbs: [create, post], ${of('', 'secrets')}`,
-  ]) {
-    t.strictSame(warningsOf(rule), [], rule);
-  }
-  t.throws(() => warningsOf('verbs: ["*"]'), /leave "verbs" out/);
   t.end();
 });
 
@@ -207,15 +145,6 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
     [audit('resources: [{group: apps/v1}]'), /without a version/],
     [audit('resources: [{resourceNames: [a]}]'), /at least one resource/],
     [audit('level: RequestResponse'), /duplicate field "rules\[0\].level".* missing "- "/],
-    [audit('verb: [get]'), /"rules\[0\].verb" resembles "verbs".* Correct or remove it/],
-    [audit('nonResourceUrls: [/a]'), /resembles "nonResourceURLs"/],
-    [audit('users:jane'), /resembles "users"/],
-    [audit('groups: [dev]'), /resembles "userGroups"/],
-    [audit('resources: [{resource: [pods]}]'), /resembles "resources"/],
-    [audit('resources: [{apiGroups: [apps]}]'), /resembles "group"/],
-    [audit('resourceNames: [a]'), /belongs in an item of "resources"/],
-    [audit('apiGroups: [apps]'), /belongs in an item of "resources"/],
-    [audit('resources: [{verbs: [get]}]'), /belongs beside "level"/],
     [audit('nonResourceURLs: [healthz]'), /must start with/],
     [{ tokenFile: file(Buffer.from('a,jörg,1', 'latin1')) }, /invalid UTF-8/],
     [{ tokenFile: join(directory, 'missing') }, /ENOENT/],

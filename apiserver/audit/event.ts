@@ -4,7 +4,7 @@ import { isJsonArray, isJsonObject, stringifyJson } from '../machinery/json';
 import type { Json, JsonObject } from '../machinery/object';
 import type { Status } from '../machinery/status';
 import { formatMicroTime } from '../machinery/time';
-import type { AuditDecision, AuditStage } from './policy';
+import type { AuditDecision, AuditStage } from './rule';
 import { withoutQuotes } from './without-quotes';
 
 /** Kubernetes' limit. */

@@ -18,45 +18,28 @@ import { ConfigError, parseConfig, type ConfigField, type Warn } from '../machin
 import { invalidField, requiredField } from '../machinery/field-error';
 import { dnsSubdomainProblems } from '../machinery/name-validation';
 import type { Builtin } from '../storage';
-import { resourceFields, ruleFields } from './rule-fields';
-import { checkResources, checkVerbs } from './rule-names';
-
-const LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
-const STAGES = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
+import { reportMistakes, type Mistake } from './mistakes';
+import {
+  fits,
+  LEVELS,
+  STAGES,
+  type AuditDecision,
+  type AuditRule,
+  type AuditStage,
+  type ResourceRule,
+} from './rule';
+import {
+  fieldMistakes,
+  repeatMistakes,
+  resourceFields,
+  ruleFields,
+  type NearMiss,
+} from './rule-fields';
+import { nameMistakes } from './rule-names';
 
 const METADATA_FIELDS = `name generateName namespace selfLink uid resourceVersion generation
   creationTimestamp deletionTimestamp deletionGracePeriodSeconds labels annotations ownerReferences
   finalizers managedFields`.split(/\s+/);
-
-/** How much of a request is logged. */
-export type AuditLevel = (typeof LEVELS)[number];
-
-/** The point in a request's handling at which an event is logged. */
-export type AuditStage = (typeof STAGES)[number];
-
-/** How a policy says to audit a request. */
-export interface AuditDecision {
-  readonly level: AuditLevel;
-  readonly omitStages: readonly AuditStage[];
-  readonly omitManagedFields: boolean;
-}
-
-interface ResourceRule {
-  readonly group: string;
-  readonly resources: readonly string[];
-  readonly resourceNames: readonly string[];
-}
-
-/** An empty list matches everything. */
-interface AuditRule {
-  readonly decision: AuditDecision;
-  readonly users: readonly string[];
-  readonly userGroups: readonly string[];
-  readonly verbs: readonly string[];
-  readonly namespaces: readonly string[];
-  readonly resources: readonly ResourceRule[];
-  readonly nonResourceUrls: readonly string[];
-}
 
 const UNLISTED: AuditDecision = { level: 'None', omitStages: [], omitManagedFields: false };
 
@@ -74,7 +57,7 @@ export class AuditPolicy {
   }
 }
 
-/** Reads the file; throws a `ConfigError`. Most unknown fields are only warned of. */
+/** Reads the file; throws a `ConfigError`, also for a mistake that lets credentials be logged. */
 export function parseAuditPolicy(
   text: string,
   warn?: Warn,
@@ -82,16 +65,19 @@ export function parseAuditPolicy(
 ): AuditPolicy {
   const form = { apiVersion: 'audit.k8s.io/v1', kind: 'Policy' };
   const names = ['metadata', 'rules', 'omitStages', 'omitManagedFields'] as const;
-  // A forgotten "- " merges two rules, and the second one's level would count for both.
-  const reading = { isLenient: true, rejectsRepeats: true, warn };
+  const repeats: string[] = [];
+  const reading = { isLenient: true, onRepeat: (path: string) => void repeats.push(path), warn };
   const policy = parseConfig(text, { types: [form], ...reading }, ...names);
   policy.metadata.warnOfOthers(...METADATA_FIELDS);
   const common = {
     omitStages: stagesOf(policy.omitStages),
     omitManagedFields: policy.omitManagedFields.flag() ?? false,
   };
-  const rules = policy.rules.items().map((rule) => ruleOf(rule, common, builtins));
-  if (rules.length === 0) policy.rules.refuse(requiredField('rules', ''));
+  const read = policy.rules.items().map((rule) => ruleOf(rule, common, builtins));
+  if (read.length === 0) policy.rules.refuse(requiredField('rules', ''));
+  const rules = read.map(({ rule }) => rule);
+  const mistakes = [...repeatMistakes(repeats), ...read.flatMap((each) => each.mistakes)];
+  reportMistakes(mistakes, rules, warn);
   return new AuditPolicy(rules);
 }
 
@@ -99,43 +85,53 @@ function ruleOf(
   field: ConfigField,
   common: Omit<AuditDecision, 'level'>,
   builtins: readonly Builtin[],
-): AuditRule {
-  const rule = ruleFields(field);
-  const namespaces = rule.namespaces.texts();
-  const resources = rule.resources.items().map((item) => resourceRuleOf(item, builtins));
-  const nonResourceUrls = rule.nonResourceURLs.items().map(urlPatternOf);
-  if (nonResourceUrls.length > 0 && resources.length + namespaces.length > 0) {
+): { readonly rule: AuditRule; readonly mistakes: readonly Mistake[] } {
+  const { fields, nearMisses } = ruleFields(field);
+  const namespaces = fields.namespaces.texts();
+  const items = fields.resources.items().map(resourceRuleOf);
+  const nonResourceUrls = fields.nonResourceURLs.items().map(urlPatternOf);
+  if (nonResourceUrls.length > 0 && items.length + namespaces.length > 0) {
     const why = 'a rule cannot apply to both regular resources and non-resource URLs';
-    throw new ConfigError(`${rule.nonResourceURLs.path}: ${why}`);
+    throw new ConfigError(`${fields.nonResourceURLs.path}: ${why}`);
   }
-  checkVerbs(rule.verbs, resources.length + namespaces.length > 0);
-  return {
+  const rule = {
     decision: {
-      level: rule.level.choice(LEVELS),
-      omitStages: [...common.omitStages, ...stagesOf(rule.omitStages)],
-      omitManagedFields: rule.omitManagedFields.flag() ?? common.omitManagedFields,
+      level: fields.level.choice(LEVELS),
+      omitStages: [...common.omitStages, ...stagesOf(fields.omitStages)],
+      omitManagedFields: fields.omitManagedFields.flag() ?? common.omitManagedFields,
     },
-    users: rule.users.texts(),
-    userGroups: rule.userGroups.texts(),
-    verbs: rule.verbs.texts(),
+    users: fields.users.texts(),
+    userGroups: fields.userGroups.texts(),
+    verbs: fields.verbs.texts(),
     namespaces,
-    resources,
+    resources: items.map(({ item }) => item),
     nonResourceUrls,
   };
+  const mistakes = [
+    ...fieldMistakes(nearMisses, rule, rule),
+    ...items.flatMap((each) =>
+      fieldMistakes(each.nearMisses, rule, { ...rule, resources: [each.item] }),
+    ),
+    ...nameMistakes(rule, field.path, builtins),
+  ];
+  return { rule, mistakes };
 }
 
-function resourceRuleOf(field: ConfigField, builtins: readonly Builtin[]): ResourceRule {
-  const { group, resources, resourceNames } = resourceFields(field);
-  const rule = {
+function resourceRuleOf(field: ConfigField): {
+  readonly item: ResourceRule;
+  readonly nearMisses: readonly NearMiss[];
+} {
+  const { fields, nearMisses } = resourceFields(field);
+  const { group, resources, resourceNames } = fields;
+  const item = {
     group: groupOf(group),
     resources: resources.texts(),
     resourceNames: resourceNames.texts(),
   };
-  if (rule.resourceNames.length > 0 && rule.resources.length === 0) {
+  if (item.resourceNames.length > 0 && item.resources.length === 0) {
     resources.refuse(requiredField(resources.path, 'resourceNames needs at least one resource'));
   }
-  checkResources({ group, resources }, rule.group, builtins);
-  return rule;
+  return { item, nearMisses };
 }
 
 function groupOf(field: ConfigField): string {
@@ -155,42 +151,4 @@ function urlPatternOf(field: ConfigField): string {
 
 function stagesOf(field: ConfigField): readonly AuditStage[] {
   return field.items().map((item) => item.choice(STAGES));
-}
-
-function fits(rule: AuditRule, { user, verb, target }: AuthorizationAttributes): boolean {
-  if (!allows(rule.users, user.name) || !allows(rule.verbs, verb)) return false;
-  const { userGroups, namespaces, resources, nonResourceUrls } = rule;
-  if (userGroups.length > 0 && !userGroups.some((group) => user.groups.includes(group))) {
-    return false;
-  }
-  if (target.kind === 'nonResource') {
-    if (namespaces.length + resources.length > 0) return false;
-    return nonResourceUrls.length === 0 || nonResourceUrls.some((url) => fitsUrl(url, target.path));
-  }
-  if (nonResourceUrls.length > 0 || !allows(namespaces, target.namespace)) return false;
-  return resources.length === 0 || resources.some((each) => fitsResource(each, target));
-}
-
-function allows(values: readonly string[], value: string): boolean {
-  return values.length === 0 || values.includes(value);
-}
-
-function fitsUrl(pattern: string, path: string): boolean {
-  return pattern.endsWith('*') ? path.startsWith(pattern.slice(0, -1)) : path === pattern;
-}
-
-/** `pods` matches no subresource; `pods/log` one. `*`, `pods/*` and `*&#47;log` are wildcards. */
-function fitsResource(
-  { group, resources, resourceNames }: ResourceRule,
-  target: AuthorizationAttributes['target'] & { readonly kind: 'resource' },
-): boolean {
-  if (group !== '*' && group !== target.group) return false;
-  if (resources.length === 0) return true;
-  if (!allows(resourceNames, target.name)) return false;
-  const { resource, subresource } = target;
-  const names =
-    subresource === ''
-      ? ['*', resource, `${resource}/*`]
-      : ['*', `${resource}/${subresource}`, `${resource}/*`, `*/${subresource}`];
-  return names.some((name) => resources.includes(name));
 }

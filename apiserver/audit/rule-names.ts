@@ -1,13 +1,13 @@
 /**
  * The verbs, groups and resources of an audit rule. A misspelled one matches nothing, so a later
  * rule would decide, and might log the values of Secrets. Other servers and CRDs have names of
- * their own, so only a near miss of a built-in name is an error.
+ * their own, so only a near miss of a built-in name counts as a mistake.
  */
-import { isTypoOf } from '../../base/arguments/typos';
-import type { ConfigField } from '../machinery/config-field';
-import { invalidField } from '../machinery/field-error';
+import { isTypoOf, misspelledName } from '../../base/arguments/typos';
 import { groupResourceName } from '../machinery/object';
 import { isNearMiss, type Builtin } from '../storage';
+import type { Mistake } from './mistakes';
+import type { AuditRule, ResourceRule } from './rule';
 
 const VERBS = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete', 'deletecollection'];
 /** The verbs that only non-resource URLs have, each with its name for a resource. */
@@ -17,37 +17,73 @@ const METHODS = new Map([
   ['head', 'get'],
 ]);
 
-/** Throws a `ConfigError` for a near miss. `isOfResources`: the rule matches no other URLs. */
-export function checkVerbs(field: ConfigField, isOfResources: boolean): void {
-  const verbs = field.texts();
-  for (const item of field.items()) {
-    const verb = item.text();
-    if (verb === '*') refuse(item, 'For all verbs, leave "verbs" out');
-    const known = [...VERBS, ...METHODS.keys()].find((each) => isTypoOf(verb, each));
-    if (known === undefined) continue;
-    const meant = isOfResources ? (METHODS.get(known) ?? known) : known;
-    const isBesideItsVerb = verb === known && verbs.includes(meant);
-    if (verb !== meant && !isBesideItsVerb) reject(item, `"${meant}"`);
-  }
+/** What a part of a rule was meant to be, and what is wrong with it. */
+interface Correction<T> {
+  readonly meant: readonly T[];
+  readonly problems: readonly string[];
 }
 
-/** Throws a `ConfigError` for a near miss in an item of a rule's `resources`. */
-export function checkResources(
-  fields: { readonly group: ConfigField; readonly resources: ConfigField },
-  group: string,
+/** One mistake for all near misses of a rule, because it may take several corrections to match. */
+export function nameMistakes(
+  rule: AuditRule,
+  path: string,
   builtins: readonly Builtin[],
-): void {
-  const meantGroup = groupMeantBy(group, builtins);
-  if (meantGroup !== undefined) reject(fields.group, `"${meantGroup}"`);
-  for (const item of fields.resources.items()) {
-    const [resource = ''] = item.text().split('/');
-    const isInGroup = (each: Builtin): boolean => group === '*' || each.group === group;
-    const namesakes = builtins.filter((each) => each.resource === resource);
-    if (resource === '*' || namesakes.some(isInGroup)) continue;
-    const misplaced = builtins.some(isInGroup) ? namesakes[0] : undefined;
-    const meant = resourceMeantBy(resource, group, builtins) ?? misplaced;
-    if (meant !== undefined) reject(item, `"${meant.resource}" in the group "${meant.group}"`);
+): readonly Mistake[] {
+  const verbs = correctVerbs(rule, `${path}.verbs`);
+  const items = rule.resources.map((item, i) =>
+    correctItem(item, `${path}.resources[${i}]`, builtins),
+  );
+  const problems = [verbs, ...items].flatMap((each) => each.problems);
+  if (problems.length === 0) return [];
+  const meant = { ...rule, verbs: verbs.meant, resources: items.flatMap((each) => each.meant) };
+  return [{ problem: problems.join(' '), effect: { kind: 'narrows', rule, meant } }];
+}
+
+function correctVerbs(
+  { verbs, resources, namespaces }: AuditRule,
+  path: string,
+): Correction<string> {
+  if (verbs.includes('*')) {
+    return { meant: [], problems: [problemOf(path, '*', 'For all verbs, leave "verbs" out.')] };
   }
+  const isOfResources = resources.length + namespaces.length > 0;
+  const problems: string[] = [];
+  const meant = verbs.map((verb) => {
+    const spelled = misspelledName(verb, [...VERBS, ...METHODS.keys()]) ?? verb;
+    const right = isOfResources ? (METHODS.get(spelled) ?? spelled) : spelled;
+    const isBesideItsVerb = verb === spelled && verbs.includes(right);
+    if (!isBesideItsVerb) problems.push(problemOf(path, verb, `Did you mean "${right}"?`));
+    return right;
+  });
+  return { meant, problems };
+}
+
+function correctItem(
+  item: ResourceRule,
+  path: string,
+  builtins: readonly Builtin[],
+): Correction<ResourceRule> {
+  const group = groupMeantBy(item.group, builtins) ?? item.group;
+  const meant = [{ ...item, group }];
+  const problems: string[] = [];
+  if (group !== item.group) {
+    problems.push(problemOf(`${path}.group`, item.group, `Did you mean "${group}"?`));
+  }
+  for (const text of item.resources) {
+    // A list may have been quoted as one string.
+    for (const name of text.split(/[,\s]+/)) {
+      const builtin =
+        name === text && isKnown(name, group, builtins)
+          ? undefined
+          : builtinMeantBy(name, group, builtins);
+      if (builtin === undefined) continue;
+      const resources = [name.replace(/^[^/]*/, builtin.resource)];
+      meant.push({ ...item, group: builtin.group, resources });
+      const remedy = `Did you mean "${builtin.resource}" in the group "${builtin.group}"?`;
+      problems.push(problemOf(`${path}.resources`, text, remedy));
+    }
+  }
+  return { meant, problems };
 }
 
 function groupMeantBy(group: string, builtins: readonly Builtin[]): string | undefined {
@@ -58,25 +94,31 @@ function groupMeantBy(group: string, builtins: readonly Builtin[]): string | und
   return builtins.find((each) => isTypo(each) || isNearMiss(`*.${group}`, each))?.group;
 }
 
-function resourceMeantBy(
-  given: string,
+function isKnown(name: string, group: string, builtins: readonly Builtin[]): boolean {
+  const [resource] = name.split('/');
+  return resource === '*' || builtinsIn(group, builtins).some((each) => each.resource === resource);
+}
+
+function builtinMeantBy(
+  name: string,
   group: string,
   builtins: readonly Builtin[],
 ): Builtin | undefined {
-  // As in `secrets.v1`, or in a list that was quoted as one string.
-  const [resource = ''] = given.toLowerCase().split(/[.,\s]/);
-  if (group !== '*') {
-    return builtins.find((each) => isNearMiss(groupResourceName({ group, resource }), each));
+  // As in `secrets.v1`.
+  const [resource = ''] = name.toLowerCase().split(/[./]/);
+  const isNamesake = (each: Builtin): boolean => each.resource === resource;
+  if (group === '*') {
+    // A custom resource may be one letter from a built-in one.
+    return builtins.find((each) => isNamesake(each) || each.kind.toLowerCase() === resource);
   }
-  // A custom resource may be one letter from a built-in one.
-  return builtins.find((each) => [each.resource, each.kind.toLowerCase()].includes(resource));
+  const near = builtins.find((each) => isNearMiss(groupResourceName({ group, resource }), each));
+  return near ?? (builtinsIn(group, builtins).length > 0 ? builtins.find(isNamesake) : undefined);
 }
 
-function reject(field: ConfigField, meant: string): never {
-  return refuse(field, `Did you mean ${meant}?`);
+function builtinsIn(group: string, builtins: readonly Builtin[]): readonly Builtin[] {
+  return builtins.filter((each) => group === '*' || each.group === group);
 }
 
-function refuse(field: ConfigField, remedy: string): never {
-  const detail = `matches no request, so a later rule would decide. ${remedy}`;
-  return field.refuse(invalidField(field.path, field.text(), detail));
+function problemOf(path: string, name: string, remedy: string): string {
+  return `${path}: ${JSON.stringify(name)} matches no request. ${remedy}`;
 }

@@ -100,10 +100,25 @@ t.test('an error in a token file names the line without quoting it', (t) => {
   t.throws(() => parseTokenFile('hush,a,1\nhush,b,2'), {
     message: /^line 2: .*same token(?!.*hush)/,
   });
-  t.throws(() => parseTokenFile('hush,a,1,dev,ops'), { message: /^line 1: .*groups need quotes/ });
   t.doesNotThrow(() => parseTokenFile(''));
   t.end();
 });
+
+t.test(
+  "a user's repeated line and a fifth column are read as in Kubernetes, with a warning",
+  (t) => {
+    const warnings: string[] = [];
+    const others = Array.from({ length: 5_000 }, (_, i) => `t${i},same,${i},"a,b",,\n`).join('');
+    const text = `hush,a,1,old\nhush,a,1,dev,ops\n${others}`;
+    const [first, ...rest] = parseTokenFile(text, (message) => warnings.push(message));
+    t.strictSame([first?.user.groups, rest.length], [['dev'], 5_000]);
+    t.strictSame(warnings, [
+      'line 2: the token is repeated, and its last line counts',
+      'line 2: columns after the fourth are ignored: several groups need quotes',
+    ]);
+    t.end();
+  },
+);
 
 t.test('K68: tokens of an old key stay valid while its public key is listed', async (t) => {
   const ec = createSigningKey();

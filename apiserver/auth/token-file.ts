@@ -11,8 +11,7 @@ const FORMAT = 'expected token,user,uid[,"group1,group2"]';
 
 /** Returns the tokens in file order. Throws an `Error` that names the line. */
 export function parseTokenFile(text: string, warn?: Warn): readonly StaticToken[] {
-  const seen = new Set<string>();
-  const tokens: StaticToken[] = [];
+  const tokens = new Map<string, StaticToken>();
   const invalid = (line: unknown, problem: string): Error =>
     new Error(`line ${String(line)}: ${problem}; ${FORMAT}`);
   try {
@@ -24,32 +23,40 @@ export function parseTokenFile(text: string, warn?: Warn): readonly StaticToken[
       skip_records_with_empty_values: true,
       trim: true,
       on_record: (record, { lines }) => {
-        const problem = problemOf(record, seen);
-        if (problem !== undefined) throw invalid(lines, problem);
         const [token = ''] = record;
-        if (token === '') warn?.(`line ${lines}: the token is empty, so the line is ignored`);
-        else if (!isHeader(record)) {
-          seen.add(token);
-          tokens.push(tokenOf(record));
-        }
+        const problem = problemOf(record, tokens.get(token));
+        if (problem !== undefined) throw invalid(lines, problem);
+        for (const each of mistakesOf(record, tokens.has(token))) warn?.(`line ${lines}: ${each}`);
+        if (token !== '' && !isHeader(record)) tokens.set(token, tokenOf(record));
         return null;
       },
     });
   } catch (error) {
     throw error instanceof CsvError ? invalid(error['lines'], 'misplaced quote') : error;
   }
-  return tokens;
+  return [...tokens.values()];
 }
 
-function problemOf(record: readonly string[], seen: ReadonlySet<string>): string | undefined {
+function problemOf(
+  record: readonly string[],
+  earlier: StaticToken | undefined,
+): string | undefined {
   if (record.length < 3) return 'fewer than three comma-separated fields';
   if (record[1] === '') return 'the user name is empty';
-  // Kubernetes accepts these two: it logs one user in as another, or drops groups.
-  if (seen.has(record[0] ?? '')) return 'an earlier line has the same token';
-  if (record.slice(4).some((field) => field !== '')) {
-    return 'more than four fields: several groups need quotes';
+  // Kubernetes accepts this, and logs the earlier user in as the later one.
+  if (earlier !== undefined && earlier.user.name !== record[1]) {
+    return 'an earlier line gives the same token to another user';
   }
   return undefined;
+}
+
+/** What Kubernetes accepts, and gives nobody another user's rights. */
+function* mistakesOf(record: readonly string[], isRepeated: boolean): Generator<string> {
+  if (record[0] === '') yield 'the token is empty, so the line is ignored';
+  if (isRepeated) yield 'the token is repeated, and its last line counts';
+  if (record.slice(4).some((field) => field !== '')) {
+    yield 'columns after the fourth are ignored: several groups need quotes';
+  }
 }
 
 /** A spreadsheet's header row must not make "token" a valid credential. */

@@ -39,10 +39,10 @@ export type Warn = (problem: string) => void;
 /** How a file is read. */
 export interface Reading {
   readonly warn?: Warn | undefined;
-  /** Warns of unknown and repeated fields, instead of rejecting them. The last value counts. */
+  /** Only warns of unknown and repeated fields, and of a second document. The last value counts. */
   readonly isLenient?: boolean;
-  /** Rejects a repeated field although the reading is lenient. A key may still override a merge. */
-  readonly rejectsRepeats?: boolean;
+  /** In a lenient reading, gets the path of each repeated field, in place of a warning. */
+  readonly onRepeat?: (path: string) => void;
   readonly bytesMax?: number;
 }
 
@@ -162,45 +162,47 @@ export class ConfigField {
     return this.refuse(invalidField(this.path, kind, detail));
   }
 
-  /** Throws a {@link ConfigError} for a field that is unknown, even if the reading is lenient. */
-  refuseName(detail: string): never {
-    throw new ConfigError(`${unknownField(this.path)} ${detail}`, this.path);
-  }
-
   /** Throws a {@link ConfigError} for a field error. */
   refuse(error: FieldError): never {
     throw new ConfigError(fieldErrorsText([error]), this.path);
   }
 }
 
-function unknownField(path: string): string {
+/** The message for a field that a map should not have. */
+export function unknownField(path: string): string {
   // A missing space or colon makes the value, which may be a key, part of the field's name.
   return `unknown field ${JSON.stringify(path.replace(/([:=\s]).+/s, '$1…'))}`;
 }
 
-/** A file's document, for `parseYaml`. Throws a {@link ConfigError} if it has a second one. */
-export function onlyDocumentOf(text: string): string {
+/** The message for a field that a map has twice. */
+export function duplicateName(path: string): string {
+  return `duplicate field ${JSON.stringify(path)}: remove one of the two, or add a missing "- "`;
+}
+
+/** A file's document, for `parseYaml`. A second one is a {@link ConfigError} in a strict reading. */
+export function onlyDocumentOf(text: string, { isLenient, warn }: Reading = {}): string {
   const { text: first, secondLine } = firstDocumentOf(text);
   if (secondLine === undefined) return first;
-  throw new ConfigError(
+  const problem =
     `line ${secondLine}: a second YAML document has no effect: ` +
-      'merge it into the first, or remove it',
-  );
+    'merge it into the first, or remove it';
+  if (isLenient !== true) throw new ConfigError(problem);
+  warn?.(problem);
+  return first;
 }
 
 /** Parses a file's only document that is not empty. Throws a {@link ConfigError}. */
 export function readConfig(text: string, reading: Reading = {}): ConfigField {
-  const parsed = parseYaml(utf8(onlyDocumentOf(text)), reading.bytesMax);
+  const parsed = parseYaml(utf8(onlyDocumentOf(text, reading)), reading.bytesMax);
   if (parsed.kind === 'invalid') throw new ConfigError(parsed.message);
-  const repeated = parsed.duplicateFields.map((path) => `duplicate field ${JSON.stringify(path)}`);
-  // Beside the repeated keys, these include those that a merge sets as well.
-  const { duplicateErrors = [] } = parsed;
-  const isRepeatRejected = reading.rejectsRepeats === true && repeated.length > 0;
-  if (reading.isLenient === true && !isRepeatRejected) {
-    const problems = duplicateErrors.length > repeated.length ? duplicateErrors : repeated;
-    for (const problem of problems) reading.warn?.(problem);
+  // Beside the repeated keys, the errors include those that a merge sets as well.
+  const { duplicateFields: repeated, duplicateErrors = [] } = parsed;
+  if (reading.isLenient === true) {
+    const { warn, onRepeat = (path) => warn?.(duplicateName(path)) } = reading;
+    for (const path of repeated) onRepeat(path);
+    if (duplicateErrors.length > repeated.length) for (const each of duplicateErrors) warn?.(each);
   } else if (repeated[0] !== undefined) {
-    throw new ConfigError(`${repeated[0]}: remove one of the two, or add a missing "- "`);
+    throw new ConfigError(duplicateName(repeated[0]));
   } else if (duplicateErrors[0] !== undefined) {
     throw new ConfigError(`${duplicateErrors[0]}: ${OVERRIDDEN_MERGE}`);
   }

@@ -1,9 +1,9 @@
 /**
- * Checks the resource names of an EncryptionConfiguration. A name that can never match would leave
- * data in plain text without notice, so it is an error.
+ * Checks the resource names of an EncryptionConfiguration. A name that can never match is an
+ * error if it leaves data in plain text.
  */
-import { isTypoOf, nearestName } from '../../base/arguments/typos';
-import { ConfigError, type ConfigField } from '../machinery/config-field';
+import { isTypoOf } from '../../base/arguments/typos';
+import type { ConfigField } from '../machinery/config-field';
 import { invalidField } from '../machinery/field-error';
 import { groupResourceName, type GroupResource } from '../machinery/object';
 
@@ -13,6 +13,8 @@ export interface Builtin extends GroupResource {
 }
 
 const UNSTORED = ['apiserveripinfo', 'serviceipallocations', 'servicenodeportallocations'];
+/** Their requests may have secrets, but write nothing. */
+const UNSTORED_SUBRESOURCE = /^(serviceaccounts\/token|pods\/(attach|exec|log|portforward|proxy))$/;
 
 /** Returns the wildcards that cover a name: `*.apps` and `*.*` for `deployments.apps`. */
 export function wildcardsOf(name: string): readonly string[] {
@@ -32,24 +34,46 @@ export function checkResourceName(field: ConfigField, earlier: readonly string[]
   if (problem !== undefined) field.refuse(invalidField(field.path, name, problem));
 }
 
+/** Only `*.*` covers it. */
+const ANY_RESOURCE: GroupResource = { group: '*', resource: '*' };
+
+/** A name that matches nothing. */
+export interface Misspelling {
+  /** The resources that it stands for. None if they may not exist here. */
+  readonly meant: readonly GroupResource[];
+  readonly problem: string;
+}
+
 /**
- * Throws a `ConfigError` for a name that is not built in, and is not likely a custom resource's. A
- * CRD's group has a dot, and the CRD may come later, so such a name fails only as a near miss.
+ * Undefined for a built-in name, and for one that may be a custom resource's. A CRD's group has a
+ * dot, and the CRD may come later, so such a name counts only as a near miss.
  */
-export function checkSpelling(name: string, builtins: readonly Builtin[]): void {
+export function misspellingOf(name: string, builtins: readonly Builtin[]): Misspelling | undefined {
   const nameOf = (each: Builtin): string =>
     name.startsWith('*.') ? `*.${each.group}` : groupResourceName(each);
-  const known = builtins.map(nameOf);
-  if (name === '*.*' || known.includes(name)) return;
-  const missed = builtins.find((each) => isNearMiss(name, each));
-  if (missed === undefined && groupOf(name).includes('.')) return;
-  const meant = missed === undefined ? nearestName(name, known) : nameOf(missed);
-  throw new ConfigError(
-    `"${name}" matches no resource, so it would encrypt nothing. ` +
-      (meant === undefined ? 'Correct or remove it. ' : `Did you mean "${meant}"? `) +
-      'If objects of that resource exist, also list the provider that they were stored with, ' +
-      'which is "identity: {}" for plain text',
-  );
+  if (name === '*.*' || builtins.some((each) => nameOf(each) === name)) return undefined;
+  if (UNSTORED_SUBRESOURCE.test(name)) {
+    return { meant: [], problem: `"${name}" stores nothing that could be encrypted. Remove it.` };
+  }
+  const mayBeCustom = groupOf(name).includes('.');
+  const [resource = ''] = name.split('.');
+  const isInOtherGroup = (each: Builtin): boolean =>
+    name.startsWith('*.')
+      ? isTypoOf(groupOf(name), each.group)
+      : isNearMiss(groupResourceName({ resource, group: each.group }), each);
+  const first =
+    builtins.find((each) => isNearMiss(name, each)) ??
+    (mayBeCustom ? undefined : builtins.find(isInOtherGroup));
+  if (first === undefined && mayBeCustom) return undefined;
+  const problem = `"${name}" matches no resource, so it would encrypt nothing.`;
+  if (first !== undefined) {
+    const meant = builtins.filter((each) => nameOf(each) === nameOf(first));
+    return { meant, problem: `${problem} Did you mean "${nameOf(first)}"?` };
+  }
+  // A name without a group is a short name, or lacks its CRD's group. One with a group, such as
+  // `podsecuritypolicies.policy`, may be of another version of Kubernetes.
+  const meant = name.includes('.') ? [] : [ANY_RESOURCE];
+  return { meant, problem: `${problem} Correct or remove it.` };
 }
 
 /** Whether a name such as `secret` or `*.rbac`, which is not built in, stands for this resource. */
@@ -71,7 +95,7 @@ export function isNearMiss(name: string, builtin: Builtin): boolean {
 }
 
 function nameProblem(name: string): string | undefined {
-  if (name === '*.*') return undefined;
+  if (name === '*.*' || UNSTORED_SUBRESOURCE.test(name)) return undefined;
   if (name === '*') return "use '*.' for the core API group, or '*.*' for all resources";
   if (UNSTORED.includes(name)) return 'only resources of the REST API can be encrypted';
   const group = groupOf(name);

@@ -140,7 +140,7 @@ export class Encryption {
 }
 
 /** The most specific name counts. If several rules list it, the providers of all can read. */
-function formsOf(all: Rules, resource: GroupResource): readonly StoredForm[] | undefined {
+export function formsOf(all: Rules, resource: GroupResource): readonly StoredForm[] | undefined {
   for (const name of [groupResourceName(resource), `*.${resource.group}`, '*.*']) {
     const rules = all.filter(({ resources }) => resources.includes(name));
     if (rules.length > 0) return rules.flatMap(({ forms }) => forms);

@@ -11,7 +11,8 @@ export {
 } from './selection-predicate';
 export { continueExpired, TooLargeToStore, translated } from './errors';
 export { KvStorage } from './kv-storage';
-export { checkSpelling, isNearMiss, type Builtin } from './encrypted-resources';
+export { isNearMiss, type Builtin } from './encrypted-resources';
+export { checkSpelling } from './encryption-spelling';
 export { Encryption } from './encryption';
 export { KeyRetirement, type RetirementContext } from './key-retirement';
 export { parseEncryptionConfig, type EncryptionRule } from './encryption-config';

@@ -1,7 +1,7 @@
 /** The check of options, and the name that it proposes for an unknown one. */
 import t from 'tap';
 import { BOOLEAN, checkFields, DURATION, rejectExtra, STRING } from './check-fields';
-import { isTypoOf, nearestName } from './typos';
+import { isTypoOf, misspelledName, nearestName } from './typos';
 
 const RULES = { owner: STRING, verbose: BOOLEAN, timeoutMs: DURATION };
 const check = (given: unknown) => checkFields<unknown>('call', given, RULES);
@@ -12,6 +12,18 @@ t.test('a typo is at most one edit', (t) => {
   }
   for (const name of ['state', 'sta', 'started', 'stop', ''])
     t.notOk(isTypoOf(name, 'start'), name);
+  t.end();
+});
+
+t.test('a known name misspells no other, and another case is nearer than an edit', (t) => {
+  const known = ['watch', 'patch', 'key', 'keys'];
+  for (const name of known) t.equal(misspelledName(name, known), undefined, name);
+  for (const name of known) t.equal(misspelledName(name.toUpperCase(), known), name);
+  t.equal(misspelledName('pacth', known), 'patch');
+  t.equal(nearestName('Keys', known), 'keys');
+  const rules = Object.fromEntries(known.map((name) => [name, BOOLEAN]));
+  const all = Object.fromEntries(known.map((name) => [name, true]));
+  t.strictSame(checkFields<unknown>('call', all, rules), all);
   t.end();
 });
 

@@ -18,9 +18,17 @@ export function isTypoOf(given: string, known: string): boolean {
   return isSwapped || x.slice(1) === y.slice(1) || x.slice(1) === y || x === y.slice(1);
 }
 
+/** The known name that `given` misspells. A known name misspells none, however close another is. */
+export function misspelledName(given: string, known: readonly string[]): string | undefined {
+  if (known.includes(given)) return undefined;
+  // `PATCH` stands for `patch`, although it is also one edit from `watch`.
+  const respelled = known.find((name) => lettersOf(name) === lettersOf(given));
+  return respelled ?? known.find((name) => isTypoOf(given, name));
+}
+
 /** The known name that `given` misspells, or else the one closest in length that it is part of. */
 export function nearestName(given: string, known: readonly string[]): string | undefined {
-  const misspelled = known.find((name) => isTypoOf(given, name));
+  const misspelled = misspelledName(given, known);
   if (misspelled !== undefined) return misspelled;
   const distanceOf = (name: string): number => Math.abs(name.length - given.length);
   return known

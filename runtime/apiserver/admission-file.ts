@@ -19,9 +19,12 @@ export function loadAdmissionConfig(options: AdmissionOptions, warn?: Warn): Adm
   const { admissionControlConfigFile: file, disableAdmissionPlugins: disabled = [] } = options;
   if (file === undefined) return {};
   const parseFile = (text: string, warnOfFile: Warn): AdmissionConfig => {
-    const config = parseAdmissionConfig(text, (path, parse) =>
-      // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
-      loadConfigFile('Pod Security configuration', resolve(dirname(file), path), parse),
+    const config = parseAdmissionConfig(
+      text,
+      (path, parse) =>
+        // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
+        loadConfigFile('Pod Security configuration', resolve(dirname(file), path), parse),
+      { disabled, warn: warnOfFile },
     );
     if (config.podSecurity === undefined) warnOfFile('no plugin is configured');
     else if (disabled.includes('PodSecurity')) {

@@ -69,7 +69,7 @@ export function checkApiFiles(
 ): void {
   const { encryptionProviderConfig: file } = options;
   if (file !== undefined) {
-    loadConfigFile('encryption configuration', file, parseEncryptionFile);
+    loadConfigFile('encryption configuration', file, parseEncryptionFile, warn);
   }
   loadAuditPolicy(options, warn);
   loadTokens(options.tokenFile, warn);

@@ -3,6 +3,7 @@
  * every few seconds, so that keys are rotated while the server runs; a file that is wrong by then
  * is reported and changes nothing.
  */
+import type { Warn } from '../../apiserver/machinery/config-field';
 import {
   checkSpelling,
   Encryption,
@@ -15,11 +16,13 @@ import { readBuiltinResources } from './builtin-resources';
 import type { EncryptionRecord } from './encryption-record';
 import { followConfigFile } from '../../setup/settings/config-file';
 
-/** Throws a `ConfigError`, also for a misspelled resource. */
-export function parseEncryptionFile(text: string): ReturnType<typeof parseEncryptionConfig> {
+/** Throws a `ConfigError`, also for a misspelled resource that would stay in plain text. */
+export function parseEncryptionFile(
+  text: string,
+  warn?: Warn,
+): ReturnType<typeof parseEncryptionConfig> {
   const config = parseEncryptionConfig(text);
-  const builtins = readBuiltinResources();
-  for (const name of config.flatMap((rule) => rule.resources)) checkSpelling(name, builtins);
+  checkSpelling(config, readBuiltinResources(), warn);
   return config;
 }
 
@@ -32,8 +35,8 @@ export function openEncryption(
   if (file === undefined) return undefined;
   let encryption: Encryption | undefined;
   let retirement: KeyRetirement | undefined;
-  const use = (text: string): void => {
-    const rules = parseEncryptionFile(text);
+  const use = (text: string, warn: Warn): void => {
+    const rules = parseEncryptionFile(text, warn);
     encryption ??= new Encryption(ciphers, rules);
     if (retirement === undefined) retirement = new KeyRetirement(encryption, rules, context);
     else void retirement.replace(rules);

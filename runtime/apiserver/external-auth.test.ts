@@ -188,6 +188,7 @@ t.test("a webhook's URL gives a clean path, and basic authentication", async (t)
 
 t.test('K94 a name starts with "system:" only if the configuration wrote that', (t) => {
   const masters = 'system:masters';
+  const account = 'system:serviceaccount:ci:runner';
   const byFlags = (flags: Partial<AccessOptions>) =>
     oidcIssuerOf({ ...OIDC, oidcGroupsClaim: 'groups', ...flags }, [])!;
   const byFile = (claimMappings: object) => {
@@ -207,6 +208,14 @@ t.test('K94 a name starts with "system:" only if the configuration wrote that', 
     [byFlags({ oidcGroupsPrefix: 'sys' }), { groups: 'tem:masters' }],
     [byFlags({ oidcGroupsPrefix: 'id:' }), { groups: masters }, `id:${masters}`],
     [byFlags({ oidcGroupsPrefix: 'system:' }), { groups: 'masters' }, masters],
+    [byFlags({}), { groups: ['system', 'systems:a', 'a:system:b', 'System:a'] }, 'System:a'],
+    [byFlags({}), { sub: account }, `${OIDC.oidcIssuerUrl}#${account}`],
+    [user(`'other:' + claims.sub`), { sub: account }, `other:${account}`],
+    [
+      renaming,
+      { groups: [...Array.from({ length: 1_000 }, (_, i) => `g${i}`), 'admins'] },
+      masters,
+    ],
     [byFlags({ oidcUsernamePrefix: '-' }), { sub: 'system:apiserver' }],
     [byFlags({ oidcUsernameClaim: 'email' }), { email: 'system:serviceaccount:a:b' }],
     [byFile({ username: { claim: 'sub', prefix: '' } }), { sub: 'system:admin' }],

@@ -96,6 +96,16 @@ t.test('a configuration file has one document, and empty ones do not count', (t)
   t.end();
 });
 
+t.test('no flag is taken for a misspelling of another', (t) => {
+  const values = { bool: 'false', int: '1', duration: '1s', string: 'a', strings: 'a' };
+  for (const [name, { type }] of Object.entries(ETCD_SETTINGS)) {
+    if (name !== 'config-file') t.ok(read(`--${name}=${values[type]}`).flags.has(name), name);
+    const hint = { message: /not defined/, similarFlag: name };
+    t.throws(() => read(`--${name.toUpperCase()}=1`), hint, name);
+  }
+  t.end();
+});
+
 t.test('--hold-format fails, even beside a configuration file', (t) => {
   const beside = (text: string, line: string, variables = {}) =>
     translate(`--config-file ${fileWith(text)} ${line}`, variables);

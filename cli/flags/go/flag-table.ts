@@ -1,5 +1,5 @@
 /** Classifies the flags of an upstream program by what keelson does with them. */
-import { isTypoOf } from '../../../base/arguments/typos';
+import { misspelledName } from '../../../base/arguments/typos';
 
 /** `strings` is comma-separated, and accumulates when repeated. */
 export type FlagType = 'bool' | 'int' | 'duration' | 'string' | 'strings';
@@ -61,7 +61,7 @@ export function typeOfFlag(table: FlagTable, name: string): FlagType | undefined
 /** The flag that an unknown name is probably meant to be. */
 export function similarFlag(table: FlagTable, name: string): string | undefined {
   const names = [table.honoured, table.rejected, table.ignored].flatMap(Object.keys);
-  return names.find((known) => isTypoOf(name, known));
+  return misspelledName(name, names);
 }
 
 /** The output of `--help`. controller-runtime searches it for lines that start with a flag. */

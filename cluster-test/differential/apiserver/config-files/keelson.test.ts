@@ -41,11 +41,8 @@ t.test('each kind of file is as strict as in kube-apiserver, or stricter', (t) =
     const options = { ...DEFAULTS, ...mode, [OPTIONS[flag] ?? '']: fileOf(text) };
     const warnings: string[] = [];
     const check = (): void => checkApiFiles(options, (message) => warnings.push(message));
-    // kube-apiserver ignores such a field, which widens the rule.
-    const isNearMiss = title.startsWith('wrong case rules[');
-    // kube-apiserver takes the last value, which may be another rule's or user's, or drops groups.
-    const isAmbiguous = !flag.includes('webhook') && /^(repeated|fifth column)/.test(title);
-    if (verdict === 'fails' || isNearMiss || isAmbiguous) {
+    // kube-apiserver logs the token's first user in as the second.
+    if (verdict === 'fails' || title === 'repeated token') {
       t.throws(check, { message: /^Cannot load the / }, name);
       continue;
     }

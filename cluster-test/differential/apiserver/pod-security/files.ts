@@ -9,7 +9,9 @@ export interface AdmissionFile {
   readonly other?: JsonObject;
   /** Matches keelson's error. Absent if the file is valid. */
   readonly error?: RegExp;
-  /** kube-apiserver ignores a part of it, where keelson fails. */
+  /** Matches keelson's only warning. */
+  readonly warning?: RegExp;
+  /** kube-apiserver starts with it, where keelson fails. */
   readonly isIgnored?: true;
 }
 
@@ -32,6 +34,7 @@ const embedded = (fields: JsonObject, error?: RegExp): AdmissionFile => ({
   ...(error && { error }),
 });
 const plain = embedded({});
+const QUOTA = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'ResourceQuotaConfiguration' };
 const byPath = [{ name, path: 'other.yaml' }];
 
 /** By title. */
@@ -44,7 +47,7 @@ export const ADMISSION_FILES: Readonly<Record<string, AdmissionFile>> = {
   'an empty path': { plugins: [{ name, path: '', configuration: podSecurity() }] },
   'empty values': embedded({ defaults: { enforce: '', 'warn-version': '' }, exemptions: null }),
   'a later version': embedded({ defaults: { enforce: 'baseline', 'enforce-version': 'v1.99' } }),
-  'no plugins': { plugins: [] },
+  'no plugins': { plugins: [], warning: /no plugin is configured/ },
   'a wrong version': {
     ...plain,
     root: { apiVersion: 'apiserver.config.k8s.io/v1alpha1' },
@@ -77,25 +80,40 @@ export const ADMISSION_FILES: Readonly<Record<string, AdmissionFile>> = {
   'an empty user': embedded({ exemptions: { usernames: [''] } }, /usernames\[0\]: Required/),
   'a repeated user': embedded({ exemptions: { usernames: ['a', 'a'] } }, /\[1\]: Duplicate/),
   'no list': embedded({ exemptions: { namespaces: 'a' } }, /must be a list/),
-  'no configuration': { plugins: [{ name }], error: /set it, or path/, isIgnored: true },
+  'no configuration': { plugins: [{ name }], warning: /no plugin is configured/ },
   'a path and a configuration': {
     plugins: [{ name, path: 'other.yaml', configuration: podSecurity() }],
-    error: /path: .* has no effect beside configuration/,
-    isIgnored: true,
+    warning: /path has no effect beside configuration/,
   },
   'two entries': {
-    plugins: [...plain.plugins, ...plain.plugins],
-    error: /plugins\[1\].name: Duplicate value/,
-    isIgnored: true,
+    plugins: [...plain.plugins, { name, path: 'none.yaml' }],
+    warning: /plugins\[1\].name: .* the first one counts/,
   },
   'a misspelled plugin': {
-    plugins: [{ name: 'podSecurity', configuration: podSecurity() }],
-    error: /"podSecurity": keelson can configure only the plugin PodSecurity/,
+    plugins: [{ name: 'podSecurity', path: 'other.yaml' }],
+    error: /"podSecurity": would leave pods unchecked. Did you mean "PodSecurity"/,
     isIgnored: true,
   },
-  'another plugin': {
-    plugins: [...plain.plugins, { name: 'EventRateLimit', path: 'other.yaml' }],
-    error: /plugins\[1\].name: .*"EventRateLimit": keelson can configure only/,
+  'its configuration under another name': {
+    plugins: [{ name: 'PodSecurityPolicy', configuration: podSecurity() }],
+    error: /"PodSecurityPolicy": would leave pods unchecked/,
+    isIgnored: true,
+  },
+  'a misspelled plugin beside the right one': {
+    plugins: [{ name: 'podSecurity', configuration: podSecurity() }, ...plain.plugins],
+    warning: /"podSecurity" has no effect/,
+  },
+  'a plugin that is not enabled': {
+    plugins: [{ name: 'EventRateLimit', path: 'none.yaml' }, ...plain.plugins],
+    warning: /plugins\[0\].name: the entry "EventRateLimit" has no effect/,
+  },
+  'a running plugin without a configuration': {
+    plugins: [...plain.plugins, { name: 'ResourceQuota' }],
+    warning: /"ResourceQuota" has no effect/,
+  },
+  'a running plugin with a configuration': {
+    plugins: [{ name: 'ResourceQuota', configuration: QUOTA }],
+    error: /"ResourceQuota": keelson can configure only the plugin PodSecurity/,
     isIgnored: true,
   },
 };

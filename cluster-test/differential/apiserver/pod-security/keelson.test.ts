@@ -1,4 +1,4 @@
-/** keelson accepts the admission files that kube-apiserver accepts, unless a part has no effect. */
+/** keelson accepts the admission files that kube-apiserver accepts, unless it would drop a protection. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -19,7 +19,8 @@ function optionsOf(file: AdmissionFile): { admissionControlConfigFile: string } 
 
 t.test('an error names the file and the mistake', (t) => {
   for (const [title, file] of Object.entries(ADMISSION_FILES)) {
-    const check = (): void => checkApiFiles(optionsOf(file));
+    const warnings: string[] = [];
+    const check = (): void => checkApiFiles(optionsOf(file), (each) => warnings.push(each));
     if (file.error === undefined) t.doesNotThrow(check, title);
     else
       t.throws(
@@ -27,6 +28,7 @@ t.test('an error names the file and the mistake', (t) => {
         { message: new RegExp(`configuration .*/file: .*${file.error.source}`) },
         title,
       );
+    t.match(warnings.join('\n'), file.warning ?? /^$/, title);
   }
   t.end();
 });
@@ -38,7 +40,15 @@ t.test('a file without effect gets a warning', (t) => {
   checkApiFiles(optionsOf({ plugins }), warn);
   checkApiFiles(optionsOf({ plugins: [] }), warn);
   checkApiFiles({ ...optionsOf({ plugins }), disableAdmissionPlugins: ['PodSecurity'] }, warn);
-  t.match(warnings, [/no plugin is configured/, /--disable-admission-plugins turns it off/]);
+  t.match(warnings.splice(0), [
+    /no plugin is configured/,
+    /--disable-admission-plugins turns it off/,
+  ]);
+  const quota = optionsOf({ plugins: [...plugins, { name: 'ResourceQuota', path: 'other.yaml' }] });
+  checkApiFiles({ ...quota, disableAdmissionPlugins: ['ResourceQuota'] }, warn);
+  writeFileSync(quota.admissionControlConfigFile, '# Nothing yet.\n');
+  checkApiFiles(quota, warn);
+  t.match(warnings, [/"ResourceQuota" has no effect/, /no plugin is configured/]);
   t.end();
 });
 
