@@ -3,6 +3,7 @@ import type { SendHandle } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { connect, createServer, type Socket } from 'node:net';
 import { pipeline } from 'node:stream';
+import { containFaults } from '../base/http/contain-faults';
 import { ignoreStraySignals } from '../base/node/process/stray-signals';
 import type { SocketReply, SocketRequest } from '../testing/images/network/socket-maker';
 
@@ -42,6 +43,7 @@ process.on('message', ({ id, kind, host, port }: SocketRequest) => {
 });
 process.on('disconnect', () => process.exit());
 const [path] = process.argv.slice(2);
-if (path !== undefined)
-  createServer({ allowHalfOpen: true }, relay).listen({ path, backlog: 4_096 });
+if (path !== undefined) {
+  containFaults(createServer({ allowHalfOpen: true }, relay).listen({ path, backlog: 4_096 }));
+}
 process.stdout.write(`${process.pid}\n`);

@@ -5,6 +5,7 @@
  * one goes to another.
  */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { containFaults } from '../base/http/contain-faults';
 import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../base/socket-options';
 import {
   formatAddress,
@@ -42,6 +43,9 @@ export function openFrontPort(options: FrontPortOptions): Promise<FrontPort> {
     allowHalfOpen: true,
     noDelay: true,
     ...TCP_KEEPALIVE,
+  });
+  containFaults(server, {
+    error: (message, fields) => options.log(`${message}: ${fields?.['cause']}`),
   });
   server.maxConnections = CONNECTIONS_MAX;
   server.on('connection', (client) => balancer.accept(client));

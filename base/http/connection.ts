@@ -18,6 +18,7 @@ import type { Duplex } from 'node:stream';
 import { assert } from '../assert';
 import { TokenBucket } from '../async/token-bucket';
 import type { Cancel, Clock } from '../ports/clock';
+import { containWith } from './contain-faults';
 import { HEADER_BYTES_MAX, headerListBytes, requestHeaders, type Http2Headers } from './headers';
 import { RESET_RATE, sessionOptions, SETTINGS_RATE, type SessionLimits } from './session-limits';
 import { Http2Stream, type StreamOptions, type StreamReader } from './stream';
@@ -80,7 +81,7 @@ export class Http2Connection {
     this.#streamOptions = { clock, batchBytes, onQueued, onTrailersDue };
     this.#resets = new TokenBucket(options.clock, RESET_RATE);
     this.#lastActiveMs = options.clock.monotonicMs();
-    const session = performServerHandshake(socket, sessionOptions(options));
+    const session = containWith(performServerHandshake(socket, sessionOptions(options)), socket);
     this.#session = session;
     // After its own `close`, which a client's GOAWAY also calls, Node resets new streams at once.
     this.#closeSession = session.close.bind(session);
@@ -89,7 +90,7 @@ export class Http2Connection {
     // Protocol and network errors concern the client only; 'close' follows.
     session.on('error', ignore);
     session.on('stream', (stream: ServerHttp2Stream, parsed, _flags, raw: string[] = []) => {
-      this.#accept(stream, parsed, raw);
+      this.#accept(containWith(stream, session), parsed, raw);
     });
     const settings = new TokenBucket(options.clock, SETTINGS_RATE);
     session.on('remoteSettings', () => {

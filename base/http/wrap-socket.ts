@@ -8,6 +8,7 @@
  */
 /* eslint-disable no-restricted-globals -- counts turns of the event loop, as Node's writes do */
 import { Duplex } from 'node:stream';
+import { containWith } from './contain-faults';
 import type { ReadGate } from './read-pacer';
 import { RequestBursts } from './request-bursts';
 
@@ -210,5 +211,5 @@ export class SocketRelay extends Duplex {
 
 /** Wraps `socket` in a {@link SocketRelay}. */
 export function wrapSocket(socket: Duplex, options?: RelayOptions): Duplex {
-  return new SocketRelay(socket, options);
+  return containWith(new SocketRelay(socket, options), socket);
 }

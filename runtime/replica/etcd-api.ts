@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { failConnection } from '../../base/http/contain-faults';
 import type { WebPages } from '../../base/pages/pages';
 import { realCredentials, servePage, type WebHandler } from '../../base/node';
 import type { Clock } from '../../base/ports/clock';
@@ -117,7 +118,9 @@ export class EtcdFace implements WebHandler {
     const hearing = this.#options?.replica.hearing;
     if (hearing === undefined) return false;
     socket.on('error', () => socket.destroy());
-    void hearing.then(() => socket.destroyed || serve());
+    hearing
+      .then(() => socket.destroyed || serve())
+      .catch((error: unknown) => failConnection(socket, error));
     return true;
   }
 

@@ -4,6 +4,7 @@
  * An unanswered one never becomes ready, so a client with several endpoints uses the others.
  */
 import type { Socket } from 'node:net';
+import { failConnection } from '../../base/http/contain-faults';
 import type { Cancel, Clock } from '../../base/ports/clock';
 
 /** The bounds of {@link HeldConnections}. */
@@ -83,7 +84,11 @@ export class HeldConnections {
     }
     for (const [socket, release] of this.#held) {
       release();
-      take(socket);
+      try {
+        take(socket);
+      } catch (error) {
+        failConnection(socket, error);
+      }
     }
   }
 }

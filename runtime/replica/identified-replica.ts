@@ -91,7 +91,8 @@ async function planFirst(
   const isHealing = selfHeal && (existing || !isUp);
   const mayFound = !existing && config.isJoining !== true;
   if (!isHealing && !mayFound) return undefined;
-  const ports = sharedPort({ config, tls, redirects, listenAddress, web: WAITING_WEB }, loadOnce);
+  const port = { config, tls, redirects, listenAddress, web: WAITING_WEB, logger: context.logger };
+  const ports = sharedPort(port, loadOnce);
   const { network } = ports;
   if (isRestored && listed !== undefined) {
     await setAsideIfReused({ ...listed, directory, backupDir, network }, context);

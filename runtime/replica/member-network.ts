@@ -1,4 +1,5 @@
 /** A member's network, and its default form: one port for peers and clients. */
+import type { FaultLogger } from '../../base/http/contain-faults';
 import {
   WsNetwork,
   type ConnectionLimit,
@@ -56,6 +57,7 @@ export interface SharedPort {
   /** `web` and `connections` are absent while a member has no identity. */
   readonly web?: WebHandler;
   readonly connections?: ConnectionLimit;
+  readonly logger?: FaultLogger;
 }
 
 /** With TLS, only a certificate with the cluster's peer name may act as a peer. */

@@ -1,4 +1,5 @@
 /** A member's ports for health and metrics. During a slow start they open before its replica. */
+import type { FaultLogger } from '../../base/http/contain-faults';
 import type { WebPages } from '../../base/pages/pages';
 import { startHttpListener, type ConnectionLimit, type HttpListener } from '../../base/node';
 import type { MemberNetwork, StartListener } from './member-network';
@@ -10,6 +11,7 @@ export interface MetricsPortsOptions {
   readonly plain: string | undefined;
   readonly ports: MemberNetwork;
   readonly connections: ConnectionLimit;
+  readonly logger?: FaultLogger;
 }
 
 /** The listeners of one member. */
@@ -42,10 +44,10 @@ export class MetricsPorts {
   }
 
   async #listen(): Promise<string | undefined> {
-    const { plain, ports, connections } = this.#options;
+    const { plain, ports, connections: limit, logger } = this.#options;
     const pages: WebPages = (...request) => this.pages(...request);
     const start: StartListener = async (address, tls, origins) => {
-      const listener = await startHttpListener(address, pages, tls, connections, origins);
+      const listener = await startHttpListener(address, pages, { tls, limit, origins, logger });
       this.#listeners.push(listener);
       return listener;
     };

@@ -35,7 +35,7 @@ interface Port extends PortUrl {
   readonly isAdopted?: boolean;
 }
 
-type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side' | 'origins'> & {
+type Served = Pick<WsNetworkOptions, 'web' | 'connections' | 'side' | 'origins' | 'logger'> & {
   /** Keeps other local users from a plaintext port (N14). */
   readonly sameUser?: SameUserOptions | undefined;
 };
@@ -100,11 +100,11 @@ export class SeparatePorts implements MemberNetwork {
           '--peer-cert-allowed-cn or --peer-cert-allowed-hostname',
       );
     }
-    const { connections, web, peerWeb } = parts;
+    const { connections, web, peerWeb, logger } = parts;
     const peerPorts = peers.map((url) => {
-      const served = { connections, ...(peerWeb && { web: peerWeb }) };
+      const served = { connections, logger, ...(peerWeb && { web: peerWeb }) };
       const isOptional = !hasCertifiedClients(client);
-      const guard = { remedy: PEER_TLS_REMEDY, logger: parts.logger, isOptional };
+      const guard = { remedy: PEER_TLS_REMEDY, logger, isOptional };
       const sameUser = isLoopback(url.address) ? guard : undefined;
       return portOf('peer', url, peerTls, { ...served, sameUser });
     });
@@ -116,6 +116,7 @@ export class SeparatePorts implements MemberNetwork {
       const own = web && isShared ? this.#withTls(web, url.address) : web;
       const port = portOf('client', url, this.#clientTls, {
         connections,
+        logger,
         origins: client.origins,
         ...(own && { web: own }),
       });

@@ -136,7 +136,7 @@ async function assemble(
   const { login, ...tuning } = options.tuning ?? {};
   const sizes = bufferSizes(options.retainedLogBytes);
   const { flushBytes } = sizes.memory;
-  const metricsOptions = { plain: options.metricsListen, ports, connections };
+  const metricsOptions = { plain: options.metricsListen, ports, connections, logger };
   // They open last, when peers may know a new member's log, which must then stay.
   if (held.useSync(lacksData)) await tryMetricsPorts(metricsOptions);
   const metricsPorts = new MetricsPorts(metricsOptions);
@@ -235,7 +235,10 @@ function openPorts(
   const { listen: listenAddress, clientCertOptional: isCertificateOptional } = options;
   const { web, connections } = parts;
   const port = { config, tls, redirects, listenAddress, isCertificateOptional, web, connections };
-  return sharedPort({ ...port, sameUser: options.sameUser }, parts.certificates);
+  return sharedPort(
+    { ...port, sameUser: options.sameUser, logger: parts.logger },
+    parts.certificates,
+  );
 }
 
 const DEFAULT_WATCH_PROGRESS_MS = 5_000;

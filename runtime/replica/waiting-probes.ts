@@ -39,7 +39,7 @@ export async function askAsServer(
   const { ports, metricsListen: plain, originOf, options, store } = server;
   const edges = { network: ports.network, ...(originOf && { originOf }) };
   const connections = new ConnectionLimit({ ...context, isOnlyMember: true });
-  const metrics = new MetricsPorts({ plain, ports, connections });
+  const metrics = new MetricsPorts({ plain, ports, connections, logger: context.logger });
   try {
     await metrics.listen();
     await ask(options, { ...edges, findBackup: backupFinder(server) }, store);

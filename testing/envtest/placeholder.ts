@@ -9,6 +9,7 @@
  */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { containFaults } from '../../base/http/contain-faults';
 import { failGrpcCalls, GRPC_STATUS } from '../../base/node/network/fail-grpc-calls';
 import { closerOf, createUpgradeServer } from '../../base/node/network/http-listener';
 import { listenOn } from '../../base/node/network/listen-on';
@@ -32,6 +33,7 @@ export async function startPlaceholder(
     onHttp2: (socket) => failGrpcCalls(socket, GRPC_STATUS.failedPrecondition, NO_DATA),
     onRequest: (request, response) => respond(request, response, usedMarker),
   });
+  containFaults(server);
   const close = closerOf(server);
   return { addresses: [await listenOn(server, listen)], renewCertificates: () => undefined, close };
 }

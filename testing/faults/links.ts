@@ -5,6 +5,7 @@
  * connection still lives by then.
  */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { containFaults } from '../../base/http/contain-faults';
 import { Relay, reset, type Flow } from './relay';
 
 /** One direction between two processes, by name. */
@@ -41,6 +42,7 @@ export class Links {
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (near) =>
       this.#relay(dialler, listener, near, address),
     );
+    containFaults(server);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     this.#servers.set(`${dialler} ${listener}`, server);
     return (server.address() as AddressInfo).port;

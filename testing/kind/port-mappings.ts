@@ -4,6 +4,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { CommandError } from '../../base/failure';
+import { containFaults } from '../../base/http/contain-faults';
 import { systemCode } from '../../base/node';
 import type { Defer } from '../../runtime/service';
 import type { PortMapping } from './plan';
@@ -25,6 +26,7 @@ export async function mapPort(
       })
       .catch(drop);
   });
+  containFaults(server);
   try {
     await once(server.listen(port, host), 'listening');
   } catch (error) {

@@ -7,6 +7,8 @@ import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 import type { FailureStatus } from '../../apiserver/control';
 import { describeFailure } from '../../base/failure';
+import { containFaults } from '../../base/http/contain-faults';
+import { HEADER_BYTES_MAX } from '../../base/http/headers';
 import { listenError } from '../../base/node';
 import { builtPath } from '../../base/node/package-info';
 import { ControlError } from '../../admin/api/client';
@@ -38,6 +40,8 @@ export interface UiSources {
 }
 
 const HOST = '127.0.0.1';
+/** A browser sends the cookies of every other program on loopback, whatever its port. */
+const SERVER_OPTIONS = { maxHeaderSize: HEADER_BYTES_MAX };
 const ROUTE_PREFIX = '/keelson/v1/';
 
 /** The page's static files. They hold no cluster data, so they need no token. */
@@ -51,11 +55,12 @@ const ASSETS = new Map([
 export async function startUiServer(sources: UiSources, port = 0): Promise<UiServer> {
   const upstream = sources.api && new Upstream(sources.api);
   const token = randomBytes(24).toString('hex');
-  const server = createServer((request, response) => {
+  const server = createServer(SERVER_OPTIONS, (request, response) => {
     serve({ ...sources, upstream, token }, request, response).catch((error: unknown) =>
       fail(response, error),
     );
   });
+  containFaults(server);
   try {
     await once(server.listen(port, HOST), 'listening');
   } catch (error) {

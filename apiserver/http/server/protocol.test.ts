@@ -309,6 +309,9 @@ t.test('headers are UTF-8, and other bytes name no user (K69)', async (t) => {
     const rejected = { code: 400, message: new RegExp(`${name} is not UTF-8`, 'i') };
     t.match(await both({ [name]: 'j\xf6rg' }), [rejected, rejected]);
   }
+  const groups = 'Zo\u00eb, \u7ba1\u7406\u8005 \u{1f465}\u00a0\ufffd'.repeat(1000);
+  const named = await both({ 'impersonate-group': Buffer.from(groups).toString('latin1') });
+  t.has(named, [{ groups }, { groups }]);
   const served = { path: 'j\ufffdrg' };
   t.has(await both({ 'user-agent': 'j\xf6rg' }), [served, served]);
 });

@@ -12,6 +12,8 @@ import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../../base/ports/clock';
 import { CommonDeadline } from '../../../base/async/common-deadline';
 import { HEADER_BYTES_MAX } from '../../../base/http';
+import { containFaults, failConnection } from '../../../base/http/contain-faults';
+import { onUpgradeInTurn } from '../../../base/http/upgrade-in-turn';
 import type { Logger } from '../../../base/ports/logger';
 import { LISTEN_BACKLOG, TCP_KEEPALIVE } from '../../../base/socket-options';
 import { ClientTrust, parseFromStream, trustAnchors } from '../../../base/tls';
@@ -99,9 +101,10 @@ export class ApiHttpServer {
         ...TCP_KEEPALIVE,
         handshakeTimeout: options.limits.requestHeadersMsMax,
       },
-      (request, response) => void this.#serve(request, response),
+      (request, response) => this.#begin(request, response),
     );
-    this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+    containFaults(this.#server, options.logger);
+    onUpgradeInTurn(this.#server, (request, socket, head) => {
       this.#upgrade({ request, socket, head });
     });
     this.#resets.track(this.#server);
@@ -206,13 +209,17 @@ export class ApiHttpServer {
    */
   #upgrade(upgrade: UpgradeRequest): void {
     const { request, socket } = upgrade;
-    // Node has removed its own listener.
-    socket.on('error', () => socket.destroy());
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
     response.assignSocket(socket);
     response.once('finish', () => socket.end());
-    void this.#serve(request, response, upgrade);
+    this.#begin(request, response, upgrade);
+  }
+
+  #begin(request: IncomingMessage, response: ServerResponse, upgrade?: UpgradeRequest): void {
+    this.#serve(request, response, upgrade).catch((error: unknown) =>
+      failConnection(request, error),
+    );
   }
 
   async #serve(

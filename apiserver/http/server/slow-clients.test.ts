@@ -222,3 +222,26 @@ t.test('HTTP/1.1: pipelined requests are handled one at a time (K20)', async (t)
   t.match(text, /\/1HTTP\/1.1 200 [^]*\/2$/);
   t.same(events, ['begin /1', 'end /1', 'begin /2', 'end /2']);
 });
+
+const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`;
+const HANDSHAKE = get('/upgrade').replace(
+  '\r\n',
+  '\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n',
+);
+
+t.test('HTTP/1.1: a pipelined upgrade waits for the responses before it', async (t) => {
+  const target = await startServer(t, ({ path }) => {
+    // Enough to fill the socket, so that the response has to hear of a drain.
+    const large = Readable.from(Array<Buffer>(64).fill(Buffer.alloc(256 * 1024, 'x')));
+    const body = path === '/large' ? large : Buffer.from(path);
+    return Promise.resolve({ status: 200, headers: {}, body });
+  });
+  // Node responds to this one itself.
+  const unmet = 'GET / HTTP/1.1\r\nHost: a\r\nExpect: more\r\n\r\n';
+  const requests = get('/large') + get('/small') + unmet + HANDSHAKE;
+  const text = await talk(target, (socket) => socket.write(requests));
+  t.same(text.match(/(?<=HTTP\/1.1 )\d+|\/small|\/upgrade/g), [
+    ...['200', '200', '/small'],
+    ...['417', '200', '/upgrade'],
+  ]);
+});

@@ -15,7 +15,7 @@ export function checkWatchHandshake(request: ApiRequest): void {
     throw badRequest('a WebSocket watch needs Sec-WebSocket-Version: 13');
   }
   if (typeof parseUrl(origin, 'request') === 'string') {
-    const why = 'a WebSocket watch needs an Origin header with a URL, such as https://localhost';
+    const why = 'a WebSocket watch needs an Origin header with a URL, such as that of the server';
     throw forbidden({ group: '', resource: '' }, '', why);
   }
   if (offered.includes(',')) {

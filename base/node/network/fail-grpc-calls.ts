@@ -1,5 +1,6 @@
 /** A gRPC server that has only an error to give. */
 import type { Socket } from 'node:net';
+import { containWith } from '../../http/contain-faults';
 
 /** Statuses that etcd's clients do not retry. */
 export const GRPC_STATUS = { permissionDenied: 7, failedPrecondition: 9 } as const;
@@ -14,7 +15,7 @@ export function failGrpcCalls(socket: Socket, status: number, message: string): 
   // Loaded late, because an embedded member has no other use for HTTP/2.
   const server = process.getBuiltinModule('node:http2').createServer();
   server.on('session', (session) => {
-    session.on('stream', (stream) => {
+    containWith(session, socket).on('stream', (stream) => {
       stream.on('error', () => undefined).resume();
       if (!stream.closed) stream.respond(headers, { endStream: true });
     });

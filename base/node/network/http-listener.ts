@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { allowOrigins, passesBrowserGuard, type Origins } from '../../http/browser-guard';
+import { containFaults, failConnection, type FaultLogger } from '../../http/contain-faults';
 import { errorPage, pageAt, type WebPages } from '../../pages/pages';
 import { sendPage, type PageRequest } from '../../pages/send-page';
 import { TCP_KEEPALIVE } from '../../socket-options';
@@ -160,20 +161,23 @@ function awaitFirstBytes(
   const destroy = (): void => void socket.destroy();
   socket.setTimeout(HANDSHAKE_MS, destroy);
   socket.once('error', destroy);
-  socket.once('readable', () => {
-    const first = socket.read() as Buffer | null;
-    if (first === null) {
-      destroy();
-      return;
+  socket.once('end', destroy);
+  let first = Buffer.alloc(0);
+  const read = (): void => {
+    for (let chunk: unknown = socket.read(); chunk !== null; chunk = socket.read()) {
+      first = Buffer.concat([first, chunk as Buffer]);
     }
+    const mayBeHttp2 = HTTP2_PREFACE.indexOf(first.subarray(0, HTTP2_PREFACE.length)) === 0;
+    if (mayBeHttp2 && first.length < HTTP2_PREFACE.length) return;
+    socket.off('readable', read);
     socket.setTimeout(0, destroy);
-    socket.off('timeout', destroy);
-    socket.off('error', destroy);
+    socket.off('timeout', destroy).off('error', destroy).off('end', destroy);
     socket.unshift(first);
-    if (first.subarray(0, HTTP2_PREFACE.length).equals(HTTP2_PREFACE)) web.onHttp2?.(socket);
+    if (mayBeHttp2) web.onHttp2?.(socket);
     else if (first[0] === TLS_HANDSHAKE && web.onTls) web.onTls(socket);
     else serveHttp1(socket);
-  });
+  };
+  socket.on('readable', read);
 }
 
 /** The grace period for connections to close on shutdown. */
@@ -210,18 +214,25 @@ export function servePage(
 ): void {
   const { method = '', url = '', headers } = request;
   const respond: PageRequest['respond'] = (status, fields) => response.writeHead(status, fields);
-  void pageAt(pages, method, url)
+  pageAt(pages, method, url)
     .catch((error: unknown) => errorPage(500, String(error)))
-    .then((page) => sendPage({ method, headers, respond }, page));
+    .then((page) => sendPage({ method, headers, respond }, page))
+    .catch((error: unknown) => failConnection(request, error));
+}
+
+/** Without `tls`, the port is plaintext. */
+export interface HttpListenerOptions {
+  readonly tls?: ServerTls | undefined;
+  readonly limit?: ConnectionLimit | undefined;
+  readonly origins?: Origins | undefined;
+  readonly logger?: FaultLogger | undefined;
 }
 
 /** Serves the pages for health and metrics. */
 export async function startHttpListener(
   address: string,
   pages: WebPages,
-  tls?: ServerTls,
-  limit?: ConnectionLimit,
-  origins?: Origins,
+  { tls, limit, origins, logger }: HttpListenerOptions = {},
 ): Promise<HttpListener> {
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
     if (!passesBrowserGuard(request, response)) return;
@@ -231,6 +242,7 @@ export async function startHttpListener(
     tls === undefined
       ? createServer(HTTP1_OPTIONS, serve)
       : createTlsServer(tls, serve, { ...HTTP1_OPTIONS, handshakeTimeout: HANDSHAKE_MS });
+  containFaults(server, logger);
   serveOrigins(server, origins);
   const close = closerOf(server);
   return {

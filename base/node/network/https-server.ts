@@ -3,6 +3,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import type { RequestListener, Server } from 'node:http';
 import * as https from 'node:https';
 import type { TLSSocket } from 'node:tls';
+import { failConnection } from '../../http/contain-faults';
 import { ClientTrust, parseFromStream, peerChainOf, trustAnchors } from '../../tls';
 import { plainIp } from './address';
 import { onHandshakeFailure } from './handshake-failure';
@@ -106,13 +107,15 @@ function admitBy(server: Server, rules: TlsRules): void {
   server.on('secureConnection', (socket: TLSSocket) => {
     const ip = plainIp(socket.remoteAddress);
     socket.on('error', () => socket.destroy());
-    void rejectionOf(socket, ip, rules).then((reason) => {
-      if (reason !== undefined) {
-        rules.onRejected?.(ip, reason);
-        socket.destroy();
-      }
-      if (!socket.destroyed) for (const each of serve) each.call(server, socket);
-    });
+    rejectionOf(socket, ip, rules)
+      .then((reason) => {
+        if (reason !== undefined) {
+          rules.onRejected?.(ip, reason);
+          socket.destroy();
+        }
+        if (!socket.destroyed) for (const each of serve) each.call(server, socket);
+      })
+      .catch((error: unknown) => failConnection(socket, error));
   });
 }
 

@@ -5,6 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
+import { containWith } from '../../http/contain-faults';
 import { respondToPings } from './ws-pongs';
 
 /** A connection whose client requested a protocol upgrade. */
@@ -46,7 +47,9 @@ export function acceptWebSocket(
   return new Promise((resolve) => {
     if (socket.destroyed) resolve(undefined);
     socket.once('close', () => resolve(undefined));
-    server.handleUpgrade(request, socket, head, (opened) => resolve(messagesOf(opened, isBinary)));
+    server.handleUpgrade(request, socket, head, (opened) => {
+      resolve(containWith(messagesOf(containWith(opened, socket), isBinary), socket));
+    });
   });
 }
 

@@ -18,6 +18,8 @@ import {
 import { WebSocket, WebSocketServer } from 'ws';
 import { assert } from '../../assert';
 import { browserRejection, type Origins } from '../../http/browser-guard';
+import { containFaults, containWith, type FaultLogger } from '../../http/contain-faults';
+import { onUpgradeInTurn } from '../../http/upgrade-in-turn';
 import type { Acceptor, Link, LinkHandler, Listener, Network, Protocol } from '../../ports/network';
 import { nextExpiryMs, trustAnchors, withoutExpired } from '../../tls';
 import { isLoopback } from './address';
@@ -68,6 +70,8 @@ export interface WsNetworkOptions {
   readonly side?: 'peer' | 'client';
   /** What dialled links call themselves: a word of up to 20 lower-case letters. */
   readonly program?: string | undefined;
+  /** Is told of faults in the handlers of accepted connections. */
+  readonly logger?: FaultLogger | undefined;
 }
 
 /** Marks a member's link in the clients' protocol, by which it forwards calls to the leader. */
@@ -102,6 +106,7 @@ export class WsNetwork implements Network {
   readonly #connections: ConnectionLimit | undefined;
   readonly #side: WsNetworkOptions['side'];
   readonly #program: string | undefined;
+  readonly #logger: FaultLogger | undefined;
   readonly #sameUser: SameUserGuard | undefined;
   #secureContext: SecureContext | undefined;
   /** When the next trusted CA expires. Undefined until the CAs are first used. */
@@ -121,6 +126,7 @@ export class WsNetwork implements Network {
     this.#connections = options.connections;
     this.#side = options.side;
     this.#program = options.program;
+    this.#logger = options.logger;
     this.#redirects = options.redirects;
     this.#socketPath = options.socketPath;
     this.#checkDial = options.checkDial;
@@ -154,6 +160,7 @@ export class WsNetwork implements Network {
   #serve(accept: Acceptor): { server: Server; close: () => Promise<void> } {
     this.#dropExpired();
     const server = createUpgradeServer(this.#tls(), this.#web, this.#connections);
+    containFaults(server, this.#logger);
     this.#sameUser?.guard(server);
     serveOrigins(server, this.#origins);
     server.prependListener('connection', () => this.#dropExpired());
@@ -170,9 +177,9 @@ export class WsNetwork implements Network {
       },
     });
     const links = new Set<WsLink>();
-    server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+    onUpgradeInTurn(server, (request, socket, head) => {
       sockets.handleUpgrade(request, socket, head, (webSocket) => {
-        const link = this.#accept(webSocket, request, accept);
+        const link = this.#accept(containWith(webSocket, socket), request, accept);
         if (link === undefined) return;
         links.add(link);
         webSocket.once('close', () => links.delete(link));

@@ -1,7 +1,8 @@
 /** Tells a client why it is refused, in whichever protocol it speaks. */
-import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
+import { containFaults } from '../../http/contain-faults';
+import { onUpgradeInTurn } from '../../http/upgrade-in-turn';
 import { failGrpcCalls, GRPC_STATUS } from './fail-grpc-calls';
 import { createUpgradeServer } from './http-listener';
 import { CLOSE } from './ws-link';
@@ -22,10 +23,11 @@ export function refuseConnection(socket: Socket, reason: string): void {
       response.end(`${reason}\n`);
     },
   });
+  containFaults(server);
   // keelson's clients show the reason of a close, but not the body of a failed upgrade.
-  server.on('upgrade', (request: IncomingMessage, _socket: Socket, head: Buffer) => {
+  onUpgradeInTurn(server, (request, upgraded, head) => {
     const sockets = new WebSocketServer({ noServer: true, maxPayload: 1 });
-    sockets.handleUpgrade(request, socket, head, (webSocket) => {
+    sockets.handleUpgrade(request, upgraded, head, (webSocket) => {
       webSocket.on('error', () => undefined);
       webSocket.close(CLOSE.refused, reason.slice(0, CLOSE_REASON_BYTES_MAX));
     });

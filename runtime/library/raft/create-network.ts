@@ -43,7 +43,7 @@ export interface NetworkOptions {
  */
 export interface ListenerParts {
   readonly connections?: ConnectionLimit;
-  readonly logger?: Pick<Logger, 'warn'>;
+  readonly logger?: Pick<Logger, 'warn' | 'error'>;
 }
 
 const OTHER_USERS_REMEDY = 'give the members "tls" or "insecurePlaintext"';
@@ -101,6 +101,7 @@ export function openNetwork(
       security: { kind: 'tls', identity, peerName },
       listenAddress,
       connections,
+      logger,
     });
   }
   const isOpen = options.insecurePlaintext === true;
@@ -109,6 +110,7 @@ export function openNetwork(
     security: { kind: 'plaintext', sameUser },
     listenAddress,
     connections,
+    logger,
     checkDial: (address) => plaintextFault(options, address),
   });
   return {

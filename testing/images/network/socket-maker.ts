@@ -5,6 +5,7 @@
 import type { Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, isIP, type Server, type Socket } from 'node:net';
+import { containFaults } from '../../../base/http/contain-faults';
 import { pipeline } from 'node:stream';
 import { parseAddress, type HostPort } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
@@ -76,6 +77,7 @@ export class SocketMaker extends Holder {
   async listen(host: string, port: number, accept: (socket: Socket) => void): Promise<Server> {
     const server = await this.#request<Server>('listen', host, port);
     void this.ended.then(() => server.close());
+    containFaults(server);
     return server.on('connection', accept).on('error', () => undefined);
   }
 

@@ -6,6 +6,7 @@
 import type { Server, Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoff } from '../../../backoff';
+import { failConnection } from '../../../http/contain-faults';
 import type { Logger } from '../../../ports/logger';
 import { formatAddress, isLoopback, plainIp } from '../address';
 import { nodeError } from '../../errors';
@@ -73,13 +74,15 @@ export class SameUserGuard {
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
       socket.on('error', () => socket.destroy());
-      void this.#judge(socket).then(async (verdict) => {
-        const isOpen = verdict.kind !== 'gone' && (await isConnected(socket));
-        if (!isOpen || !server.listening) socket.destroy();
-        else if (verdict.kind === 'trusted')
-          for (const each of listeners) each.call(server, socket);
-        else this.#refuse(socket, verdict);
-      });
+      this.#judge(socket)
+        .then(async (verdict) => {
+          const isOpen = verdict.kind !== 'gone' && (await isConnected(socket));
+          if (!isOpen || !server.listening) socket.destroy();
+          else if (verdict.kind === 'trusted')
+            for (const each of listeners) each.call(server, socket);
+          else this.#refuse(socket, verdict);
+        })
+        .catch((error: unknown) => failConnection(socket, error));
     });
   }
 

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer, Socket, type AddressInfo } from 'node:net';
 import { endianness } from 'node:os';
+import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import type { Protocol } from '../../../ports/network';
 import { parseAddress } from '../address';
@@ -241,6 +242,17 @@ t.test('the real tables find both ends, over IPv4, IPv6 and mapped addresses', a
   await t.test('lsof', { skip }, async (t) => {
     t.same(await new LsofTable().find(new Set(names)), expected);
   });
+});
+
+t.test('a burst of clients is served, also if they half-close at once', ON_LINUX, async (t) => {
+  process.geteuid = () => REAL_UID;
+  t.teardown(() => void (process.geteuid = () => OWN_UID));
+  const { address, seen } = await listen(t, new ProcTable());
+  const ask = (): Promise<string> =>
+    text(connect(parseAddress(address)!).end('GET / HTTP/1.0\r\n\r\n'));
+  const responses = await Promise.all(Array.from({ length: 200 }, ask));
+  t.equal(responses.filter((each) => each.startsWith('HTTP/1.1 200')).length, 200);
+  t.same(seen, { served: 200, warnings: 0 });
 });
 
 t.test('a socket that its client has closed has no owner', ON_LINUX, async (t) => {

@@ -4,6 +4,7 @@
  */
 import { createServer } from 'node:net';
 import type { MessagePort } from 'node:worker_threads';
+import { containFaults } from '../../../../base/http/contain-faults';
 import { listenOn } from '../../../../base/node/network/listen-on';
 import { loadWsNetwork } from '../../../../base/node/network/load-ws-network';
 import { acceptPort } from '../../../../base/node/network/port-link';
@@ -30,10 +31,12 @@ export class MemberNetwork implements Network {
   readonly #peerName: string | undefined;
   readonly #peers: Network;
   readonly #ownLinks = new WeakSet<Link>();
+  readonly #logger: ListenerParts['logger'];
   #accept: Acceptor | undefined;
 
   constructor({ network }: MemberPlan, parts: ListenerParts) {
     this.#peers = peerNetworkOf(network, parts);
+    this.#logger = parts.logger;
     this.#peerName = network?.tls && network.cluster;
   }
 
@@ -70,6 +73,7 @@ export class MemberNetwork implements Network {
       guests ??= loadWsNetwork({ security: { kind: 'plaintext' } }).adopt(accept);
       guests.take(socket);
     });
+    containFaults(server, this.#logger);
     await listenOn(server, `unix://${socketPath}`);
     return async () => {
       server.close();
