@@ -11,6 +11,15 @@ export type Http2Headers = Readonly<Record<string, string | undefined>>;
  */
 export const HEADER_BYTES_MAX = 80 * 1024;
 
+/** HTTP/2 forbids these headers (RFC 9113 8.2.2), and Node throws for them. */
+export const CONNECTION_HEADERS: ReadonlySet<string> = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'transfer-encoding',
+  'upgrade',
+]);
+
 /** Half of the 32 bytes that each field counts besides its name and value (RFC 9113 6.5.2). */
 const OVERHEAD_BYTES = 16;
 const NOT_ASCII = /[\u0080-\u00ff]/;

@@ -1,6 +1,7 @@
 /** Memory and flood limits around `node:http2`, shared by the API server and the gRPC server. */
 export { Http2Connection } from './connection';
 export {
+  CONNECTION_HEADERS,
   decodeHeaderValue,
   HEADER_BYTES_MAX,
   isUtf8HeaderValue,

@@ -1,6 +1,7 @@
 /** One HTTP/2 request: receives its body, and writes the response as fast as the client reads. */
 import type { CommonDeadline } from '../../../base/async/common-deadline';
 import {
+  CONNECTION_HEADERS,
   utf8HeaderValue,
   type Http2Headers,
   type Http2Stream,
@@ -32,14 +33,6 @@ interface BodyReader {
 
 /** Above this many queued bytes, a streamed response pauses until the client has read them. */
 const QUEUED_BYTES_MAX = 64 * 1024;
-/** HTTP/2 forbids these headers (RFC 9113 8.2.2). */
-const CONNECTION_HEADERS = new Set([
-  'connection',
-  'keep-alive',
-  'proxy-connection',
-  'transfer-encoding',
-  'upgrade',
-]);
 const NO_BYTES = Buffer.alloc(0);
 
 /** Adapts one HTTP/2 stream to the API handler. */

@@ -72,6 +72,9 @@ t.test('the same port serves JSON over HTTP/1.1 and HTTP/2', async (t) => {
       .slice(0, 13),
     '{"etcdserver"',
   );
+  // Over HTTP/1.1, this response has a header that HTTP/2 forbids.
+  const invalid = session.request({ ':path': '/%' }).resume();
+  t.has(await once(invalid, 'response'), [{ ':status': 400 }]);
   await destroyLater(session);
   await t.resolves(caller.ask(KV.range, ALL_KEYS));
 });

@@ -2,7 +2,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
-import { StreamDuplex, type Http2Headers, type Http2Stream } from '../../../base/http';
+import {
+  CONNECTION_HEADERS,
+  StreamDuplex,
+  type Http2Headers,
+  type Http2Stream,
+} from '../../../base/http';
 import { clientAddress } from '../../../base/client-address';
 import type { ClientMemory, MemoryShare } from '../../client-memory';
 import type { Call } from './implementation';
@@ -127,7 +132,8 @@ export function exchangeOfHttp2(
     // The connection counts whatever its streams have queued.
     holdResponse: () => undefined,
     respond: (status, fields) => {
-      stream.respond({ ':status': status, ...responseHeaders, ...fields });
+      const allowed = Object.entries(fields).filter(([name]) => !CONNECTION_HEADERS.has(name));
+      stream.respond({ ':status': status, ...responseHeaders, ...Object.fromEntries(allowed) });
       return body;
     },
     onClose: (run) => body.once('close', run),
