@@ -135,6 +135,7 @@ export const ROWS: readonly Row[] = [
   ['admin/', 'commands', 'docs', 'store', 'etcd', 'testing', 'workloads'],
   ['supervisor/', 'commands', 'docs', 'store', 'apiserver', 'testing'],
   ['cluster-test/end-to-end/', 'commands'],
+  ['cluster-test/ports/', 'commands', 'apiserver', 'etcd', 'library'],
   ['cluster-test/upgrade/', 'commands'],
 
   ['bench/', 'base'],
