@@ -1,44 +1,30 @@
 /** The limits on what a request becomes. `cluster-test/hostile-sizes` searches for missing ones. */
 import t from 'tap';
 import { LimitRanger } from './admission/plugins/limit-ranger';
-import { CONTROLLER_NAMES } from './controllers';
 import { keysIn } from './machinery/list-keys';
 import { checkObjectSize, OBJECT_VALUES_MAX } from './machinery/size-budget';
 import { PROTOBUF_TYPE } from './schema';
 import { FieldWriter } from './schema/protobuf/codec';
+import {
+  DEFINITIONS,
+  entry,
+  listOf,
+  startWith,
+  times,
+  versionWith,
+  WIDGETS,
+} from './test-support/large-requests';
 import { startTestApi, type TestApi, type TestBody } from './test-support/test-api';
-import { V1, widget, widgets } from './test-support/widgets';
+import { widget } from './test-support/widgets';
 import { decodeResponse } from './webhook/response';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
-const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-const WIDGETS = '/apis/example.com/v1/namespaces/default/widgets';
 const HELD = { name: 'a', finalizers: ['example.com/hold'] };
-
-type Test = Parameters<typeof startTestApi>[0];
-
-function times<T>(count: number, make: (index: number) => T): T[] {
-  return Array.from({ length: count }, (_, index) => make(index));
-}
 
 function tooLarge(what: string, limit: string): object {
   const message = `Request entity too large: ${what} would exceed the limit of ${limit}`;
   return { code: 413, reason: 'RequestEntityTooLarge', message };
-}
-
-function versionWith(properties: object): object {
-  const spec = { type: 'object', properties };
-  return { ...V1, schema: { openAPIV3Schema: { type: 'object', properties: { spec } } } };
-}
-
-const listOf = (items: object): object => ({ type: 'array', items });
-
-async function startWith(t: Test, ...versions: object[]): Promise<TestApi> {
-  const api = await startTestApi(t, { controllers: CONTROLLER_NAMES });
-  await api.post(DEFINITIONS, widgets(versions));
-  await api.until(async () => (await api.get(WIDGETS)).status === 200);
-  return api;
 }
 
 /** Replaces the schema, and waits until it is in use. */
@@ -265,14 +251,6 @@ t.test('a strategic patch may name an item again, within a limit', async (t) => 
   );
   const env = [{ name: 'e2' }, { name: 'e1' }, { name: 'e0' }];
   t.match((await api.patch(`${path}/a`, 'strategic', patch(3))).json, template([{ env }]));
-});
-
-const entry = (manager: string, apiVersion: string, fieldsV1: object): object => ({
-  manager,
-  operation: 'Update',
-  apiVersion,
-  fieldsType: 'FieldsV1',
-  fieldsV1,
 });
 
 t.test('thousands of managers are merged without a loss', async (t) => {
