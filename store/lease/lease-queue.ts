@@ -1,83 +1,97 @@
 /**
- * A priority queue of lease deadlines. Postponing a deadline, as each renewal does, adds no heap
- * entry: the old entry is moved when it reaches the top. A lease therefore has one entry however
- * often it is renewed.
+ * A priority queue of the times of leases, which it knows by their rows in the lessor. It is a
+ * binary heap in arrays of numbers: objects and a map for each lease would take five times as much.
  */
-import { Heap } from '../../base/bundled/heap-js';
+import { assert } from '../../base/assert';
 
-interface Place {
-  readonly leaseId: string;
-  readonly atMs: number;
-}
+const ABSENT = -1;
 
-interface Deadline {
-  atMs: number;
-  /** The lease's one valid heap entry. Invariant: place.atMs <= atMs. */
-  place: Place;
-}
-
-/** The heap is rebuilt when stale entries outnumber valid ones by more than this. */
-const SPARE_PLACES = 100;
-
-const newHeap = (): Heap<Place> => new Heap<Place>((a, b) => a.atMs - b.atMs);
-
-/** A queue of deadlines, at most one for each lease. */
+/** At most one time for each row. */
 export class LeaseQueue {
-  #heap = newHeap();
-  readonly #deadlines = new Map<string, Deadline>();
+  /** The heap: for each place, its time and its row. */
+  readonly #timesMs: number[] = [];
+  readonly #rows: number[] = [];
+  /** For each row, its place in the heap. */
+  readonly #places: number[] = [];
 
-  /** The number of heap entries, including stale ones. */
-  get places(): number {
-    return this.#heap.length;
+  /** Appends a row without a time. */
+  addRow(): void {
+    this.#places.push(ABSENT);
   }
 
-  /** Sets or moves the deadline of a lease. */
-  set(leaseId: string, atMs: number): void {
-    const deadline = this.#deadlines.get(leaseId);
-    if (deadline !== undefined && deadline.place.atMs <= atMs) deadline.atMs = atMs;
-    else this.#deadlines.set(leaseId, { atMs, place: this.#add(leaseId, atMs) });
+  /** Removes a row. The last row takes its number. */
+  removeRow(row: number): void {
+    this.delete(row);
+    const last = this.#places.length - 1;
+    const place = this.#places[last] as number;
+    this.#places[row] = place;
+    if (place !== ABSENT) this.#rows[place] = row;
+    this.#places.length = last;
   }
 
-  delete(leaseId: string): void {
-    this.#deadlines.delete(leaseId);
-    if (this.#heap.length > 2 * this.#deadlines.size + SPARE_PLACES) this.#tidy();
+  /** Sets or moves the time of a row. */
+  set(row: number, atMs: number): void {
+    const place = this.#places[row];
+    assert(place !== undefined, 'a row is added before it gets a time', { row });
+    this.#settle(place === ABSENT ? this.#rows.length : place, row, atMs);
   }
 
-  /** The first deadline; undefined if there is none. */
+  /** Removes the time of a row, if it has one. */
+  delete(row: number): void {
+    const place = this.#places[row] as number;
+    if (place === ABSENT) return;
+    const last = this.#rows.length - 1;
+    const lastRow = this.#rows[last] as number;
+    const lastMs = this.#timesMs[last] as number;
+    // Unlike `pop`, this always gives spare memory back.
+    this.#rows.length = last;
+    this.#timesMs.length = last;
+    this.#places[row] = ABSENT;
+    if (place !== last) this.#settle(place, lastRow, lastMs);
+  }
+
+  /** The first time; undefined if there is none. */
   firstMs(): number | undefined {
-    for (;;) {
-      const place = this.#heap.peek();
-      if (place === undefined) return undefined;
-      const deadline = this.#deadlines.get(place.leaseId);
-      const isValid = deadline?.place === place;
-      if (isValid && deadline.atMs === place.atMs) return place.atMs;
-      this.#heap.pop();
-      if (isValid) deadline.place = this.#add(place.leaseId, deadline.atMs);
-    }
+    return this.#timesMs[0];
   }
 
-  /** Removes and returns the first `limit` leases whose deadlines are at or before `nowMs`. */
-  takeDue(nowMs: number, limit: number): string[] {
-    const due: string[] = [];
+  /** Removes the first `limit` times that are at or before `nowMs`, and returns their rows. */
+  takeDue(nowMs: number, limit: number): number[] {
+    const due: number[] = [];
     while (due.length < limit && (this.firstMs() ?? Infinity) <= nowMs) {
-      const { leaseId } = this.#heap.pop() as Place;
-      this.#deadlines.delete(leaseId);
-      due.push(leaseId);
+      const row = this.#rows[0] as number;
+      this.delete(row);
+      due.push(row);
     }
     return due;
   }
 
-  /** Drops stale entries. Those of revoked leases with long TTLs could otherwise stay for years. */
-  #tidy(): void {
-    this.#heap = newHeap();
-    for (const [leaseId, deadline] of this.#deadlines) {
-      deadline.place = this.#add(leaseId, deadline.atMs);
+  /** Puts a row into the free place `from`, or as far above or below it as its time requires. */
+  #settle(from: number, row: number, atMs: number): void {
+    const timesMs = this.#timesMs;
+    let place = from;
+    while (place > 0) {
+      const parent = (place - 1) >> 1;
+      if ((timesMs[parent] as number) <= atMs) break;
+      this.#move(parent, place);
+      place = parent;
     }
+    for (let left = 2 * place + 1; left < timesMs.length; left = 2 * place + 1) {
+      const child = (timesMs[left + 1] ?? Infinity) < (timesMs[left] as number) ? left + 1 : left;
+      if ((timesMs[child] as number) >= atMs) break;
+      this.#move(child, place);
+      place = child;
+    }
+    this.#put(place, row, atMs);
   }
 
-  #add(leaseId: string, atMs: number): Place {
-    const place = { leaseId, atMs };
-    this.#heap.push(place);
-    return place;
+  #move(from: number, to: number): void {
+    this.#put(to, this.#rows[from] as number, this.#timesMs[from] as number);
+  }
+
+  #put(place: number, row: number, atMs: number): void {
+    this.#timesMs[place] = atMs;
+    this.#rows[place] = row;
+    this.#places[row] = place;
   }
 }

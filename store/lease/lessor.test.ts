@@ -1,7 +1,8 @@
 /** The rules of leases on the leader (S40 to S46). */
+import { deepEqual, equal } from 'node:assert/strict';
 import t from 'tap';
+import { SeededRandom } from '../../base/ports/random';
 import { Lessor } from '.';
-import { LeaseQueue } from './lease-queue';
 
 const A = '000000000000000a';
 const B = '000000000000000b';
@@ -95,34 +96,36 @@ t.test('leases are listed by expiry, and an overdue one has 0 seconds left', (t)
   t.end();
 });
 
-t.test('a deadline keeps one heap entry however often it is postponed', (t) => {
-  const queue = new LeaseQueue();
-  for (let i = 0; i < 1_000; i++) queue.set(A, 10_000 + i);
-  queue.set(B, 10_500);
-  t.equal(queue.places, 2);
-  t.equal(queue.firstMs(), 10_500);
-  t.same(queue.takeDue(10_500, 1), [B]);
-  t.same(queue.takeDue(10_998, 1), []);
-  queue.set(A, 5_000);
-  t.equal(queue.firstMs(), 5_000, 'it may also come nearer');
-  queue.delete(A);
-  t.equal(queue.firstMs(), undefined);
-  t.equal(queue.places, 0);
-  t.end();
-});
-
-t.test('leases revoked long before their deadline do not leak heap entries', (t) => {
-  const queue = new LeaseQueue();
-  queue.set(A, 1_000);
-  queue.set(B, 5_000);
-  queue.set(B, 7_000);
-  for (let i = 0; i < 10_000; i++) {
-    queue.set(`lease ${String(i)}`, 1e9);
-    queue.delete(`lease ${String(i)}`);
+t.test('random grants, renewals and ends leave each lease its own times', (t) => {
+  const random = new SeededRandom('lessor');
+  const lessor = leader();
+  const model = new Map<string, { ttlSeconds: number; deadlineMs: number; checkpointMs: number }>();
+  const first = (times: number[]): number | undefined => times.toSorted((a, b) => a - b)[0];
+  for (let step = 0; step < 5_000; step++) {
+    // No two times are equal.
+    const nowMs = 100 * step + step / 8_192;
+    const leaseId = `lease ${random.below(60)}`;
+    if (random.below(3) === 0) {
+      lessor.ended(leaseId);
+      model.delete(leaseId);
+    } else {
+      const ttlSeconds = random.pick([1, 5, 30, 600]);
+      lessor.restart(nowMs, leaseId, ttlSeconds);
+      const deadlineMs = nowMs + 1_000 * ttlSeconds;
+      model.set(leaseId, { ttlSeconds, deadlineMs, checkpointMs: nowMs + 60_000 });
+    }
+    const sorted = [...model].sort(([, a], [, b]) => a.deadlineMs - b.deadlineMs);
+    const long = [...model.values()].filter(({ ttlSeconds }) => ttlSeconds > 60);
+    equal(lessor.nextCheckpointMs(), first(long.map(({ checkpointMs }) => checkpointMs)));
+    equal(lessor.nextExpiryMs(), sorted[0]?.[1].deadlineMs);
+    for (const [id, { ttlSeconds }] of model) equal(lessor.timeLeft(0, id)?.ttlSeconds, ttlSeconds);
+    const due = sorted.filter(([, each]) => each.deadlineMs <= nowMs).map(([id]) => id);
+    deepEqual(lessor.takeDue(nowMs, Infinity), due);
+    for (const id of due) {
+      lessor.ended(id);
+      model.delete(id);
+    }
   }
-  t.ok(queue.places < 200, String(queue.places));
-  t.same(queue.takeDue(8_000, 1), [A]);
-  t.equal(queue.firstMs(), 7_000);
-  t.same(queue.takeDue(8_000, 1), [B]);
+  t.strictSame(lessor.byExpiry().toSorted(), [...model.keys()].sort());
   t.end();
 });

@@ -15,11 +15,6 @@ export interface TimeLeft {
   readonly remainingSeconds: number;
 }
 
-interface RunningLease {
-  readonly ttlSeconds: number;
-  readonly deadlineMs: number;
-}
-
 /** The timing settings of a {@link Lessor}. */
 export interface LessorOptions {
   readonly electionTimeoutMs: number;
@@ -33,7 +28,11 @@ export class Lessor {
   /** When each lease is due: at its deadline, or later if its expiry was postponed. */
   readonly #expiries = new LeaseQueue();
   readonly #checkpoints = new LeaseQueue();
-  readonly #leases = new Map<string, RunningLease>();
+  /** Each lease has a row in the queues and in these columns, which take less than objects. */
+  readonly #rows = new Map<string, number>();
+  readonly #leaseIds: string[] = [];
+  readonly #ttlsSeconds: number[] = [];
+  readonly #deadlinesMs: number[] = [];
 
   /**
    * Starts all timers, for a leader that has applied the first entry of its term. Each lease gets
@@ -51,35 +50,44 @@ export class Lessor {
       mark(remainingSeconds < ttlSeconds ? 'remaining TTL used' : 'lease extended by new leader');
       const atMs = nowMs + remainingSeconds * 1000 + electionTimeoutMs;
       const promisedMs = nowMs + (leftMs?.get(leaseId) ?? Infinity);
-      this.#run(nowMs, leaseId, { ttlSeconds, deadlineMs: Math.min(atMs, promisedMs) });
+      this.#run(nowMs, leaseId, ttlSeconds, Math.min(atMs, promisedMs));
     }
   }
 
   /** Gives a lease its full TTL from now, at its grant or a renewal. */
   restart(nowMs: number, leaseId: string, ttlSeconds: number): void {
-    this.#run(nowMs, leaseId, { ttlSeconds, deadlineMs: nowMs + ttlSeconds * 1000 });
+    this.#run(nowMs, leaseId, ttlSeconds, nowMs + ttlSeconds * 1000);
   }
 
   /** Forgets a lease whose revoke or expiry was applied. */
   ended(leaseId: string): void {
-    this.#leases.delete(leaseId);
-    this.#expiries.delete(leaseId);
-    this.#checkpoints.delete(leaseId);
+    const row = this.#rows.get(leaseId);
+    if (row === undefined) return;
+    this.#rows.set(this.#leaseIds.at(-1) as string, row);
+    this.#rows.delete(leaseId);
+    for (const column of [this.#leaseIds, this.#ttlsSeconds, this.#deadlinesMs]) {
+      column.copyWithin(row, -1);
+      column.length -= 1;
+    }
+    this.#expiries.removeRow(row);
+    this.#checkpoints.removeRow(row);
   }
 
   /** The deadline of a lease; `Infinity` if there is no such lease. */
   deadlineMs(leaseId: string): number {
-    return this.#leases.get(leaseId)?.deadlineMs ?? Infinity;
+    const row = this.#rows.get(leaseId);
+    return row === undefined ? Infinity : (this.#deadlinesMs[row] as number);
   }
 
   /** Takes the first `limit` leases that are due by `atMs`. The caller ends or postpones each. */
   takeDue(atMs: number, limit: number): string[] {
-    return this.#expiries.takeDue(atMs, limit);
+    return this.#expiries.takeDue(atMs, limit).map((row) => this.#leaseIds[row] as string);
   }
 
   /** Makes an overdue lease due again at `atMs`. Its deadline stays. */
   postpone(leaseId: string, atMs: number): void {
-    if (this.deadlineMs(leaseId) <= atMs) this.#expiries.set(leaseId, atMs);
+    const row = this.#rows.get(leaseId);
+    if (row !== undefined && this.deadlineMs(leaseId) <= atMs) this.#expiries.set(row, atMs);
   }
 
   /** When the next lease is due; undefined if there is none. */
@@ -94,9 +102,11 @@ export class Lessor {
 
   /** Returns the remaining TTLs of at most `limit` leases that are due for a checkpoint. */
   takeCheckpoints(nowMs: number, limit: number): readonly LeaseCheckpoint[] {
-    return this.#checkpoints.takeDue(nowMs, limit).flatMap((leaseId) => {
-      const { ttlSeconds, deadlineMs } = this.#leases.get(leaseId) as RunningLease;
-      this.#planCheckpoint(nowMs, leaseId, deadlineMs);
+    return this.#checkpoints.takeDue(nowMs, limit).flatMap((row) => {
+      const leaseId = this.#leaseIds[row] as string;
+      const ttlSeconds = this.#ttlsSeconds[row] as number;
+      const deadlineMs = this.#deadlinesMs[row] as number;
+      this.#planCheckpoint(nowMs, row, deadlineMs);
       // Rounded up: a lease may live longer, never shorter.
       const remainingSeconds = Math.max(0, Math.ceil((deadlineMs - nowMs) / 1000));
       return remainingSeconds < ttlSeconds ? { leaseId, remainingSeconds } : [];
@@ -105,31 +115,41 @@ export class Lessor {
 
   /** The remaining time of a lease; undefined if there is no such lease. */
   timeLeft(nowMs: number, leaseId: string): TimeLeft | undefined {
-    const lease = this.#leases.get(leaseId);
-    if (lease === undefined) return undefined;
-    const remainingSeconds = Math.max(0, Math.floor((lease.deadlineMs - nowMs) / 1000));
-    return { ttlSeconds: lease.ttlSeconds, remainingSeconds };
+    const row = this.#rows.get(leaseId);
+    if (row === undefined) return undefined;
+    const remainingSeconds = Math.max(0, Math.floor((this.deadlineMs(leaseId) - nowMs) / 1000));
+    return { ttlSeconds: this.#ttlsSeconds[row] as number, remainingSeconds };
   }
 
   /** The milliseconds until the deadline of each lease. */
   leftMs(nowMs: number): ReadonlyMap<string, number> {
-    return new Map([...this.#leases].map(([id, { deadlineMs }]) => [id, deadlineMs - nowMs]));
+    return new Map(this.#rows.keys().map((id) => [id, this.deadlineMs(id) - nowMs]));
   }
 
   /** All lease IDs, earliest deadline first. */
   byExpiry(): readonly string[] {
-    return [...this.#leases.keys()].sort((a, b) => this.deadlineMs(a) - this.deadlineMs(b));
+    return [...this.#rows.keys()].sort((a, b) => this.deadlineMs(a) - this.deadlineMs(b));
   }
 
-  #run(nowMs: number, leaseId: string, lease: RunningLease): void {
-    this.#leases.set(leaseId, lease);
-    this.#expiries.set(leaseId, lease.deadlineMs);
-    this.#planCheckpoint(nowMs, leaseId, lease.deadlineMs);
+  #run(nowMs: number, leaseId: string, ttlSeconds: number, deadlineMs: number): void {
+    const row = this.#rows.get(leaseId) ?? this.#addRow(leaseId);
+    this.#ttlsSeconds[row] = ttlSeconds;
+    this.#deadlinesMs[row] = deadlineMs;
+    this.#expiries.set(row, deadlineMs);
+    this.#planCheckpoint(nowMs, row, deadlineMs);
   }
 
-  #planCheckpoint(nowMs: number, leaseId: string, deadlineMs: number): void {
+  #addRow(leaseId: string): number {
+    const row = this.#leaseIds.push(leaseId) - 1;
+    this.#rows.set(leaseId, row);
+    this.#expiries.addRow();
+    this.#checkpoints.addRow();
+    return row;
+  }
+
+  #planCheckpoint(nowMs: number, row: number, deadlineMs: number): void {
     const atMs = nowMs + this.#checkpointMs;
-    if (deadlineMs > atMs) this.#checkpoints.set(leaseId, atMs);
-    else this.#checkpoints.delete(leaseId);
+    if (deadlineMs > atMs) this.#checkpoints.set(row, atMs);
+    else this.#checkpoints.delete(row);
   }
 }

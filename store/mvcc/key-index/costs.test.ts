@@ -29,7 +29,7 @@ function deleteKeys(index: KeyIndex, keys: number, isDeleted: (i: number) => boo
 const pageSizes = (index: KeyIndex): number[] =>
   index.image().pages.map(({ entries }) => entries.length / 64);
 
-t.test('a key takes about 75 bytes, and a lease 240', (t) => {
+t.test('a key takes about 75 bytes, and a lease 160', (t) => {
   const index = filled(0);
   const empty = index.memoryBytes;
   for (let i = 0; i < 5_000; i++) index.put(firstPut(keyOf(i), 2), i, 10);
@@ -37,7 +37,7 @@ t.test('a key takes about 75 bytes, and a lease 240', (t) => {
   t.ok(bytes > 5_000 * 68 && bytes < 5_000 * 75, `${bytes / 5_000} bytes for a key`);
   index.put({ ...firstPut(keyOf(0), 3, leaseOf(0)), version: 2 }, 0, 10);
   const chunkBytes = DEFAULT_TUNING.index.chunkEntries * HISTORY_ENTRY_BYTES;
-  t.equal(index.memoryBytes - empty - bytes, chunkBytes + 240);
+  t.equal(index.memoryBytes - empty - bytes, chunkBytes + 160);
   t.end();
 });
 

@@ -4,15 +4,20 @@
  */
 import { compareBytes } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
-import { ENTRY_WORDS, LEASE, type KeyPage } from './key-page';
+import { ENTRY_WORDS, LEASE, KeyPage } from './key-page';
 
 /** A lease that has keys. */
 interface Attached {
   readonly leaseId: string;
   readonly slot: number;
   keys: number;
+  /** Most leases have one page, which needs no list. */
+  pages: KeyPage | SeveralPages | undefined;
+}
+
+interface SeveralPages {
   /** May name a page twice, or one that the lease has left, unless `isTidy`. */
-  pages: KeyPage[];
+  list: KeyPage[];
   isTidy: boolean;
   /** With this many pages, the list is tidied. */
   pagesMax: number;
@@ -20,13 +25,17 @@ interface Attached {
 
 const PAGES_MIN = 16;
 /** What the heap needs for a lease with one page. */
-const LEASE_BYTES = 240;
+const LEASE_BYTES = 160;
+/** What it needs more for a list of pages, which V8 gives room for 20. */
+const LIST_BYTES = 304;
 
 /** The leases of the live keys. */
 export class LeaseKeys {
   readonly #byId = new Map<string, Attached>();
   readonly #bySlot: (Attached | undefined)[] = [undefined];
   readonly #freeSlots: number[] = [];
+  /** How many leases have a list of pages. */
+  #lists = 0;
 
   /** `leaseIds` are from {@link ids}. Each key must then be counted by {@link addKey}. */
   constructor(leaseIds: readonly string[] = []) {
@@ -37,7 +46,7 @@ export class LeaseKeys {
   }
 
   get memoryBytes(): number {
-    return LEASE_BYTES * this.#byId.size;
+    return LEASE_BYTES * this.#byId.size + LIST_BYTES * this.#lists;
   }
 
   /** The lease of each slot. */
@@ -75,6 +84,7 @@ export class LeaseKeys {
   detach(slot: number): void {
     const lease = this.#bySlot[slot];
     if (lease === undefined || --lease.keys > 0) return;
+    if (isSeveral(lease.pages)) this.#lists -= 1;
     this.#byId.delete(lease.leaseId);
     this.#bySlot[slot] = undefined;
     this.#freeSlots.push(slot);
@@ -83,33 +93,47 @@ export class LeaseKeys {
   /** Call it when an entry with this slot has come to a page. */
   notePage(slot: number, page: KeyPage): void {
     const lease = this.#bySlot[slot];
-    if (lease === undefined || lease.pages.at(-1) === page) return;
-    lease.isTidy = lease.pages.length === 0;
-    // A literal takes no spare room, and most leases have one page.
-    if (lease.isTidy) lease.pages = [page];
-    else if (lease.pages.push(page) >= lease.pagesMax) tidy(lease);
+    if (lease === undefined || lease.pages === page) return;
+    const { pages } = lease;
+    if (pages === undefined || lease.keys === 1) {
+      if (isSeveral(pages)) this.#lists -= 1;
+      lease.pages = page;
+    } else if (!isSeveral(pages)) {
+      lease.pages = { list: [pages, page], isTidy: false, pagesMax: PAGES_MIN };
+      this.#lists += 1;
+    } else if (pages.list.at(-1) !== page) {
+      pages.isTidy = false;
+      if (pages.list.push(page) >= pages.pagesMax) tidy(pages, slot);
+    }
   }
 
   /** In key order. A page may have none of its keys. */
   pagesOf(leaseId: string): readonly KeyPage[] {
     const lease = this.#byId.get(leaseId);
-    if (lease?.isTidy === false) tidy(lease);
-    return lease?.pages ?? [];
+    if (lease?.pages === undefined) return [];
+    const { pages, slot } = lease;
+    if (!isSeveral(pages)) return [pages];
+    if (!pages.isTidy) tidy(pages, slot);
+    return pages.list;
   }
 
   #add(leaseId: string, slot: number): Attached {
-    const lease = { leaseId, slot, keys: 0, pages: [], isTidy: true, pagesMax: PAGES_MIN };
+    const lease = { leaseId, slot, keys: 0, pages: undefined };
     this.#byId.set(leaseId, lease);
     this.#bySlot[slot] = lease;
     return lease;
   }
 }
 
-function tidy(lease: Attached): void {
-  const pages = [...new Set(lease.pages)].filter((page) => hasSlot(page, lease.slot));
-  lease.pages = pages.sort((a, b) => compareBytes(a.low, b.low));
-  lease.isTidy = true;
-  lease.pagesMax = PAGES_MIN + 4 * pages.length;
+function isSeveral(pages: Attached['pages']): pages is SeveralPages {
+  return pages !== undefined && !(pages instanceof KeyPage);
+}
+
+function tidy(pages: SeveralPages, slot: number): void {
+  const list = [...new Set(pages.list)].filter((page) => hasSlot(page, slot));
+  pages.list = list.sort((a, b) => compareBytes(a.low, b.low));
+  pages.isTidy = true;
+  pages.pagesMax = PAGES_MIN + 4 * list.length;
 }
 
 function hasSlot({ words, length }: KeyPage, slot: number): boolean {
