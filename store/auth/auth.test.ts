@@ -4,6 +4,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import type { RangeOrKey } from '../key-range';
 import { authDifferences, RecordWriter } from '../mvcc';
 import { changeAuth, EMPTY_AUTH_TABLE, rightsOf, type AuthChange, type AuthTable } from '.';
+import type { Rights } from '.';
 
 const key = (name: string): RangeOrKey => ({ key: utf8(name) });
 const range = (start: string, end?: string): RangeOrKey => ({
@@ -185,5 +186,27 @@ t.test('a change among 10,000 users looks at those that it changes', (t) => {
   t.same([before.users.get('u1')?.roles, changed.users.get('u1')?.roles], [['some'], []]);
   const again = after([...ROLE, { kind: 'roleDelete', role: 'some' }], changed);
   t.equal([...authDifferences(new RecordWriter(), changed, again)].length, 1, 'it has no holders');
+  t.end();
+});
+
+t.test('the rights of many holders of a large role share its ranges, and are not all kept', (t) => {
+  const permissions = Array.from({ length: 2_000 }, (_, i) => ({
+    kind: 'readWrite' as const,
+    range: key(`${1_000 + i}`),
+  }));
+  const names = Array.from({ length: 252 }, (_, i) => `u${i}`);
+  const users = new Map(names.map((name) => [name, { name, passwordHash: '', roles: ['large'] }]));
+  const auth = {
+    ...EMPTY_AUTH_TABLE,
+    users,
+    roles: new Map([['large', { name: 'large', permissions }]]),
+  };
+  const rights = (user: string) => rightsOf(auth, { user, authRevision: auth.revision }) as Rights;
+  const first = rights('u0');
+  t.equal(rights('u1').readable.ranges[0], first.readable.ranges[0]);
+  for (const name of names.slice(0, -1)) rights(name);
+  t.ok(rights('u0') === first, 'a million ranges are kept');
+  rights('u251');
+  t.ok(rights('u0') !== first && rights('u0').mayWrite(key('1000')));
   t.end();
 });

@@ -1,5 +1,6 @@
 /** A caller's effective permissions: the union of those of all its roles. */
 import { asRange, type RangeOrKey } from '../key-range';
+import type { KeyRange } from '../kv';
 import type { AuthRefusal } from './auth-refusal';
 import { ROOT, type AuthTable, type Caller, type PermissionKind, type User } from './auth-table';
 import { KeySet } from './key-set';
@@ -16,8 +17,18 @@ export interface Rights {
   mayWrite(range: RangeOrKey): boolean;
 }
 
+interface KnownRights {
+  readonly byUser: Map<string, Rights>;
+  /** About how many ranges they hold. */
+  ranges: number;
+}
+
 /** Caches permissions by user. Keyed by table, so any auth change invalidates the cache (S51). */
-const RIGHTS = new WeakMap<AuthTable, Map<string, Rights>>();
+const RIGHTS = new WeakMap<AuthTable, KnownRights>();
+/** The range of each permission, which all its holders share. */
+const RANGES = new WeakMap<RangeOrKey, KeyRange>();
+/** Each holder of a role lists its ranges again, at 8 bytes each. The cache then starts anew. */
+const KNOWN_RANGES_MAX = 1_000_000;
 
 /**
  * Returns a caller's permissions while authentication is enabled, or the reason for rejection. A
@@ -49,14 +60,18 @@ export function withoutKeys(rights: Rights): Rights {
 }
 
 function rightsOfUser(auth: AuthTable, name: string): Rights | undefined {
-  const known = RIGHTS.get(auth) ?? new Map<string, Rights>();
-  RIGHTS.set(auth, known);
-  const found = known.get(name);
+  const known = RIGHTS.getOrInsertComputed(auth, () => ({ byUser: new Map(), ranges: 0 }));
+  const found = known.byUser.get(name);
   if (found !== undefined) return found;
   const user = auth.users.get(name);
   if (user === undefined) return undefined;
   const rights = makeRights(auth, user);
-  known.set(name, rights);
+  if (known.ranges > KNOWN_RANGES_MAX) {
+    known.byUser.clear();
+    known.ranges = 0;
+  }
+  known.byUser.set(name, rights);
+  known.ranges += rights.readable.ranges.length + rights.writable.ranges.length;
   return rights;
 }
 
@@ -68,7 +83,7 @@ function makeRights(auth: AuthTable, user: User): Rights {
     new KeySet(
       permissions
         .filter((each) => each.kind === kind || each.kind === 'readWrite')
-        .map(({ range }) => asRange(range)),
+        .map(({ range }) => RANGES.getOrInsertComputed(range, asRange)),
     );
   const readable = keysFor('read');
   const writable = keysFor('write');

@@ -18,6 +18,11 @@ import type { ServedMember } from './served-member';
 import { TokenDeadlines } from './token-deadlines';
 
 const LIFETIME_MS = 300_000;
+/**
+ * No alarm stops logins, so this bounds their memory, at about 16 MiB. The token that was unused
+ * for longest is forgotten, and then lasts only its lifetime from its creation.
+ */
+export const USED_TOKENS_MAX = 32_768;
 
 /** One kind of auth token. */
 export interface TokenProvider {
@@ -45,6 +50,7 @@ export class Tokens implements TokenProvider {
   readonly #credentials: Credentials;
   readonly #keys: MemberKeys;
   readonly #lifetimeMs: number;
+  /** In the order of their last use. */
   readonly #used = new Map<string, UsedToken>();
   /** For the first use of a token. */
   readonly #deadlines: TokenDeadlines;
@@ -75,7 +81,7 @@ export class Tokens implements TokenProvider {
     const used = this.#used.get(token);
     if (used === undefined || this.#isOver(used, nowMs)) return this.#firstUse(auth, token, nowMs);
     if (used.secret !== secretOf(auth, used.user)) return undefined;
-    used.usedMs = nowMs;
+    this.#noteUse(token, used, nowMs);
     return used.user;
   }
 
@@ -92,9 +98,18 @@ export class Tokens implements TokenProvider {
     if (!this.#credentials.isSigned(`${name}.${middle}`, secret, mac)) return undefined;
     if (!this.#keys.isSigned(`${name}.${madeAt}`, signature)) return undefined;
     if (this.#deadlines.hasEnded(token, this.#lifetimeMs - Math.max(0, ageMs))) return undefined;
-    for (const [each, used] of this.#used) if (this.#isOver(used, nowMs)) this.#used.delete(each);
-    this.#used.set(token, { user, secret, usedMs: nowMs });
+    for (const [each, used] of this.#used) {
+      if (this.#used.size < USED_TOKENS_MAX && !this.#isOver(used, nowMs)) break;
+      this.#used.delete(each);
+    }
+    this.#noteUse(token, { user, secret, usedMs: nowMs }, nowMs);
     return user;
+  }
+
+  #noteUse(token: string, used: UsedToken, nowMs: number): void {
+    used.usedMs = nowMs;
+    this.#used.delete(token);
+    this.#used.set(token, used);
   }
 
   #isOver({ usedMs }: UsedToken, nowMs: number): boolean {
