@@ -63,7 +63,8 @@ export const ETCD_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'peer-skip-client-san-verification': "accept a peer's certificate that lacks its address",
   'peer-trusted-ca-file': "CA that verifies the peers' certificates",
   'quota-backend-bytes': 'size above which writes that add data are rejected; 0 means 2 GiB',
-  'retained-log-bytes': 'disk space for the log that lagging members catch up from (not in etcd)',
+  'retained-log-bytes':
+    'disk space for the log that lagging members catch up from, as 1GiB (not in etcd)',
   'self-heal': "with an empty directory, replace this member's former self (not in etcd)",
   'self-signed-cert-validity': 'years for which a self-signed certificate is valid',
   'strict-reconfig-check': 'reject a change of members that would lose the quorum',

@@ -9,6 +9,7 @@ import { historyOf } from '../../../setup/settings/history';
 import type { RequestLimits } from '../../../store/limits';
 import { requestLimitsOf } from '../../../store/replica';
 import type { GoFlags } from '../../flags/go/go-flags';
+import { byteSize } from '../../flags/parsers';
 import { loginOf } from './auth-options';
 import { backupsOf } from './backup-options';
 import { corsWarnings } from './cors';
@@ -164,7 +165,7 @@ function dataOptionsOf(flags: GoFlags): DataOptions {
   const modes = { periodic: 'periodic', revision: 'revision' } as const;
   const retained = flags.text('retained-log-bytes');
   const options = {
-    ...(retained !== undefined && { retainedLogBytes: Math.max(0, Number(retained)) }),
+    ...(retained !== undefined && { retainedLogBytes: retainedLogBytes(retained) }),
     ...(quota !== 0 && { quotaBytes: quota < 0 ? Number.MAX_SAFE_INTEGER : quota }),
     undeleteRetention: undeleteRetentionMs(flags),
     autoCompactionMode: choiceOf(flags, 'auto-compaction-mode', modes),
@@ -175,6 +176,17 @@ function dataOptionsOf(flags: GoFlags): DataOptions {
   // Fails before the data directory is created.
   historyOf(options);
   return options;
+}
+
+function retainedLogBytes(text: string): number {
+  // As for etcd's own numbers, a negative one turns it off.
+  if (/^-\d+$/.test(text)) return 0;
+  try {
+    return byteSize(0)(text);
+  } catch (cause) {
+    const message = `--retained-log-bytes must be a size such as 1GiB or 500MB, got "${text}".`;
+    throw new CommandError(message, { cause });
+  }
 }
 
 function undeleteRetentionMs(flags: GoFlags): number {

@@ -166,6 +166,24 @@ t.test('every honoured setting changes the options', (t) => {
   t.end();
 });
 
+t.test('the retained log takes a size with or without a unit', (t) => {
+  const sizeOf = (line: string) => translate(line).options.retainedLogBytes;
+  for (const [text, bytes] of Object.entries({
+    '1MiB': 2 ** 20,
+    '2GB': 2e9,
+    4096: 4096,
+    0: 0,
+    '-1': 0,
+  })) {
+    t.equal(sizeOf(`--retained-log-bytes=${text}`), bytes);
+  }
+  for (const [text, bytes] of Object.entries({ '1Gi': 2 ** 30, '8e9': 8e9 })) {
+    t.equal(sizeOf(`--config-file=${fileWith(`retained-log-bytes: ${text}`)}`), bytes);
+  }
+  t.throws(() => sizeOf('--retained-log-bytes=much'), /must be a size such as 1GiB.*"much"/);
+  t.end();
+});
+
 t.test('a variable stands for a flag, and may not repeat one', (t) => {
   const variables = { ETCD_NAME: 'a', ETCD_DATA_DIR: '', ETCD_VERSION: '3.5', ETCD_MAX_WALS: '1' };
   const { options, unused } = translate('-quota-backend-bytes -1', variables);

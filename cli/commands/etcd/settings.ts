@@ -87,7 +87,7 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'peer-trusted-ca-file': honoured('string'),
   'quota-backend-bytes': honoured('int', '0'),
   // Not in etcd.
-  'retained-log-bytes': honoured('int'),
+  'retained-log-bytes': honoured('string'),
   'self-signed-cert-validity': honoured('int', '1'),
   // Not in etcd.
   'self-heal': honoured('bool'),
