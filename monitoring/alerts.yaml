@@ -93,7 +93,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.keelson_cluster }} uses {{ $value | humanizePercentage }} of its memory for keys.'
-          description: Delete keys, or restart the members one at a time with more memory.
+          description: Delete keys, revoke leases, or restart the members one at a time with more memory.
 
       # An alarm belongs to the cluster, so a member that answers overrules the last values.
       - alert: KeelsonStoreFull

@@ -9,8 +9,10 @@ const BASE_BYTES = 128 * MIB;
 export interface MemoryBudget {
   /** What is written between two flushes. LevelDB holds twice that, and the Raft log 1.5 times. */
   readonly flushBytes: number;
-  /** The index of all keys and their versions. A member that reaches this is full (S27). */
+  /** The index of all keys, and the tables. A member that reaches this is full (S27). */
   readonly indexBytes: number;
+  /** The part of those that may be on V8's heap, as the tables are. This makes it full too. */
+  readonly heapBytes: number;
   /** Writes that wait for admission. Each is held twice: as its request, and as its entry. */
   readonly queuedWriteBytes: number;
   /** Partial requests and unsent responses of all clients. */
@@ -21,12 +23,17 @@ export interface MemoryBudget {
  * The lower bounds leave room for the largest request. Only the index has no upper bound, so it
  * also follows the machine's memory, which the member shares with others.
  */
-export function memoryBudget(limitBytes = Infinity, machineBytes = Infinity): MemoryBudget {
+export function memoryBudget(
+  limitBytes = Infinity,
+  machineBytes = Infinity,
+  heapLimitBytes = Infinity,
+): MemoryBudget {
   const share = (divisor: number, min: number, max: number): number =>
     Math.min(max, Math.max(min, Math.floor((limitBytes - BASE_BYTES) / divisor)));
   return {
     flushBytes: share(32, 4 * MIB, 16 * MIB),
     indexBytes: share(2, 32 * MIB, Math.floor(machineBytes / 4)),
+    heapBytes: Math.floor(heapLimitBytes / 2),
     queuedWriteBytes: share(7, 16 * MIB, STORE_LIMITS.queuedWriteBytesMax),
     clientBytes: share(1.5, 128 * MIB, 512 * MIB),
   };

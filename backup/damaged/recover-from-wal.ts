@@ -82,7 +82,7 @@ class Rerun {
       members: initialMemberTable([]),
       alarms: [],
       auth: EMPTY_AUTH_TABLE,
-      sessions: SessionTable.decode(engine.location, []),
+      sessions: new SessionTable(),
     };
   }
 

@@ -57,7 +57,7 @@ const GAUGES: readonly Row[] = [
   ['etcd_server_quota_backend_bytes', 'Storage quota in bytes.', (f) => f.quotaBytes],
   [
     'keelson_store_index_bytes',
-    'Memory of the index of keys, with room for deleting them all.',
+    'Memory of keys, leases, users and sessions, with room for deleting all keys.',
     (f) => f.indexBytes,
   ],
   [

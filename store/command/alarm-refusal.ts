@@ -3,12 +3,20 @@
  * The member that receives a request checks too, to keep doomed commands out of the log.
  */
 import { hasAlarm, type Alarms } from '../alarm';
+import type { AuthChange } from '../auth';
 import { storeError, type StoreError } from '../errors';
 import type { Txn } from '../kv';
 import type { CommandBody } from './command';
 
 /** What a client's command does to the keys; undefined for what no alarm concerns. */
 type Effect = 'grows' | 'writes' | undefined;
+
+const GROWING_CHANGES: readonly AuthChange['kind'][] = [
+  'userAdd',
+  'userGrantRole',
+  'roleAdd',
+  'roleGrantPermission',
+];
 
 /**
  * The error for a command that these alarms reject; undefined if it is allowed. `indexCause` is the
@@ -26,15 +34,28 @@ export function refusedByAlarms(
   return effect === 'grows' ? quotaExceeded(alarms, indexCause?.()) : undefined;
 }
 
+/**
+ * The error for a change that adds to users or roles while the member is short of memory. Only the
+ * member that receives it checks: like etcd, apply accepts these under any alarm.
+ */
+export function refusedByMemory(
+  alarms: Alarms,
+  { kind }: AuthChange,
+  indexCause: string | undefined,
+): StoreError | undefined {
+  const isShort = indexCause !== undefined && hasAlarm(alarms, 'noSpace');
+  return isShort && GROWING_CHANGES.includes(kind) ? quotaExceeded(alarms, indexCause) : undefined;
+}
+
 /** The error under a NOSPACE alarm. */
 export function quotaExceeded(alarms: Alarms, indexCause?: string): StoreError {
   const full = alarms.filter(({ kind }) => kind === 'noSpace').map(({ memberId }) => memberId);
   const remedy =
     indexCause === undefined
-      ? 'Delete data, and writes resume within seconds, or raise --quota-bytes. keelson status ' +
+      ? 'Delete data or revoke leases, and writes resume within seconds, or raise --quota-bytes. keelson status ' +
         'tells if a member lacks memory instead'
-      : `This member is short of memory: ${indexCause}. Delete keys, and writes resume within ` +
-        'seconds, or give the members more memory';
+      : `This member is short of memory: ${indexCause}. Delete keys or revoke leases, and writes ` +
+        'resume within seconds, or give the members more memory';
   const message =
     `Storage quota exceeded (NOSPACE alarm on ${full.join(', ')}). ${remedy}. keelson du shows ` +
     'what fills the store. Disarm an alarm that was raised by hand';

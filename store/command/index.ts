@@ -8,7 +8,7 @@ export type {
   OfferedMember,
   RequestId,
 } from './command';
-export { disagreement, quotaExceeded, refusedByAlarms } from './alarm-refusal';
+export { disagreement, quotaExceeded, refusedByAlarms, refusedByMemory } from './alarm-refusal';
 export { decodeCommand, encodeCommand, encodeCommandPooled } from './codec';
 export { optimisticDeleteTxn, optimisticPutTxn, optimisticResult } from './optimistic';
 export { mayTxn, refusedByRights } from './rights-refusal';

@@ -6,7 +6,7 @@ import t, { type Test } from 'tap';
 import { utf8, viewOf } from '../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
-import { tuningWith } from '../tuning';
+import { DEFAULT_TUNING, tuningWith } from '../tuning';
 import { readAll, type KvEngine } from './engine';
 import {
   FileStreamParser,
@@ -277,6 +277,8 @@ t.test('files that would fill the disk are rejected before the first is written'
   disk.freeBytes = () => Promise.resolve(2 ** 30);
   await t.rejects(engines.receiveFiles(2 ** 30 - 1), { code: 'STORE_NO_SPACE' });
   t.same(list(), ['1', POINTER_FILE]);
+  const largest = await engines.receiveFiles(2 ** 30 - DEFAULT_TUNING.spareBytes);
+  await largest.discard();
 });
 
 t.test('every received file is synced before the engine is opened (S61)', async (t) => {

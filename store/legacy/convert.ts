@@ -1,7 +1,7 @@
 /**
  * Converts a state of layout 1 to 4 when it is first opened (S60):
  *
- * 1. Read and verify all of it, and check that the disk and the memory suffice.
+ * 1. Read and verify all of it, and check that the disk may suffice.
  * 2. Write it into a new engine, open that as a start would, and check that it is not full.
  * 3. Switch to the new engine, and drop the old one.
  *
@@ -21,7 +21,8 @@ import {
   RecordWriter,
   TABLE_NAMESPACES,
 } from '../mvcc';
-import { BulkWriter, checkOwner, heldBytesOf, openState, writeFirstIndex } from '../state';
+import { BulkWriter, checkOwner, heldBytesOf, measureTables, openState } from '../state';
+import { usedBytesOf, writeFirstIndex } from '../state';
 import type { StoreTuning } from '../tuning';
 import { checkCapacity, Needs } from './needs';
 import { OLD_NAMESPACE } from './records';
@@ -105,7 +106,7 @@ async function convert(
   }
   translator.finish();
   await options.onRead?.();
-  await needs.check(old, await engines.spareBytes?.(), options.indexBytes);
+  await needs.checkDisk(old, await engines.spareBytes?.());
   const engine = await engines.create();
   const writer = new StateWriter(engine, tuning);
   const indexWriter = new BulkWriter(engine, tuning);
@@ -113,13 +114,19 @@ async function convert(
     await copy(old, state, writer, recordsOf(old, 'writing', needs.readBytes, options), options);
     await options.faults?.('convertBeforeCheck');
     // This rebuilds the state hash from the new records, and follows the journal.
-    const { index, applied, compactDone, alarms } = await openState(engine, clusterId, [], tuning);
+    const opened = await openState(engine, {
+      clusterId,
+      ...(tuning && { tuning }),
+      onGrown: (index, changes) => needs.checkMemory(old, index, changes, options.indexBytes),
+    });
+    const { index, applied, compactDone, alarms } = opened;
     await writeFirstIndex(indexWriter, index, { revision: applied.revision, compactDone }, tuning);
     await indexWriter.finish(() => undefined);
     const fileBytes = await engine.sizeBytes();
-    const usedBytes = index.liveBytes + index.history.bytesFrom(applied.compactRevision);
-    const density = Math.min(1, fileBytes / (heldBytesOf(index) + 1));
-    checkCapacity(old, { index, usedBytes, fileBytes, density, alarms }, options);
+    const tables = measureTables(opened);
+    const usedBytes = usedBytesOf(index, tables, applied.compactRevision);
+    const density = Math.min(1, fileBytes / (heldBytesOf({ index, tables }) + 1));
+    checkCapacity(old, { index, tables, usedBytes, fileBytes, density, alarms }, options);
     return engine;
   } catch (error) {
     await Promise.all([writer.bulk.idle(), indexWriter.idle()]);

@@ -3,15 +3,13 @@ import { hasAlarm, type Alarms } from '../alarm';
 import type { EngineEntry, KvEngine } from '../engine';
 import { storeError, type StoreError } from '../errors';
 import { memoryBudget } from '../memory-budget';
-import { HISTORY_ENTRY_BYTES, type StoredChange } from '../mvcc';
-import { Fill, ROOM, type Capacity, type Sizes } from '../state';
+import type { KeyIndex, StoredChange } from '../mvcc';
+import { Fill, indexBytesOf, ROOM, type Capacity, type Sizes } from '../state';
 import { OLD_NAMESPACE } from './records';
 
 const MIB = 1024 * 1024;
-/** What a record has beside its key and value. */
+/** What a record has beside its key and value, with its part of the stored index. */
 const RECORD_BYTES = 32;
-/** What the index needs for a key, beside its name. */
-const KEY_BYTES = 64;
 /** A scan keeps the tables that are merged meanwhile, and another order may compress worse. */
 const SIZE_FACTOR = 2.5;
 /** The memory that a refusal asks for is a multiple of this. */
@@ -23,26 +21,18 @@ export class Needs {
   /** The old records, uncompressed. */
   readBytes = 0;
   #writtenBytes = 0;
-  /** An estimate, which keeps the conversion itself within the memory. */
-  #indexBytes = 0;
-  #keys = 0;
+  #changes = 0;
 
   add({ key, value }: EngineEntry, change: StoredChange | undefined): void {
     const bytes = key.length + value.length;
     this.readBytes += bytes;
-    if (key[0] === OLD_NAMESPACE.history) this.#indexBytes += change ? HISTORY_ENTRY_BYTES : 0;
-    else if (change?.kind === 'put') this.#addKey(change.keyValue.key);
-    else if (change?.kind === 'delete') this.#addKey(change.key);
+    if (change !== undefined) this.#changes += 1;
     const isCopied = (key[0] as number) > OLD_NAMESPACE.leaseKey;
     if (change !== undefined || isCopied) this.#writtenBytes += bytes + RECORD_BYTES;
   }
 
-  /** Throws unless the new state fits into `spareBytes`, and its index into `indexBytesMax`. */
-  async check(old: KvEngine, spareBytes = Infinity, indexBytesMax = Infinity): Promise<void> {
-    if (this.#indexBytes > indexBytesMax) {
-      const indexBytes = this.#indexBytes + HISTORY_ENTRY_BYTES * this.#keys;
-      throw refusal(old, lackOfMemory(indexBytes, indexBytesMax));
-    }
+  /** Throws unless the new state fits into `spareBytes`. */
+  async checkDisk(old: KvEngine, spareBytes = Infinity): Promise<void> {
     const compression = Math.min(1, (await old.sizeBytes()) / Math.max(1, this.readBytes));
     const neededBytes = SIZE_FACTOR * compression * this.#writtenBytes;
     const missingBytes = neededBytes - spareBytes;
@@ -53,9 +43,14 @@ export class Needs {
     throw refusal(old, problem);
   }
 
-  #addKey(key: Uint8Array): void {
-    this.#indexBytes += key.length + KEY_BYTES;
-    this.#keys += 1;
+  /**
+   * Throws once the index of the first `changes` has outgrown the memory. That holds the budget
+   * twice, for a snapshot's sake, so history that the member will release may exceed the budget.
+   */
+  checkMemory(old: KvEngine, index: KeyIndex, changes: number, budgetBytes = Infinity): void {
+    const bytes = indexBytesOf({ index, tables: { memoryBytes: 0 } });
+    if (bytes <= 2 * budgetBytes) return;
+    throw refusal(old, lackOfMemory(bytes * Math.max(1, this.#changes / changes), budgetBytes));
   }
 }
 
@@ -85,8 +80,9 @@ export function checkCapacity(
 function lackOfMemory(indexBytes: number, indexBytesMax: number): string {
   const limit = mebibytes(memoryFor(indexBytes / ROOM));
   return (
-    `the index of its keys needs ${mebibytes(indexBytes)} of memory, and may use ` +
-    `${mebibytes(indexBytesMax)}. Run it with ${limit} of memory`
+    `its keys and leases need ${mebibytes(indexBytes)} of memory, and may use ` +
+    `${mebibytes(indexBytesMax)}. Run it with ${limit} of memory, or first delete keys and ` +
+    'compact their history'
   );
 }
 

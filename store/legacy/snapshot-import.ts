@@ -7,6 +7,7 @@ import {
   putOwnRecords,
   StateImport,
   StateStore,
+  type OpenedIndex,
   type SnapshotHeader,
   type StateImportOptions,
 } from '../state';
@@ -16,7 +17,10 @@ import { StateWriter } from './state-writer';
 const PIECE_BYTES = 1024 * 1024;
 
 /** Receives a stream of records into an empty engine. See `StateImport`. */
-export type RecordsImport = Pick<StateImport, 'header' | 'write' | 'idle' | 'finish'>;
+export interface RecordsImport extends Pick<StateImport, 'header' | 'write' | 'idle'> {
+  /** An old stream is not in the order of revisions, so it builds no index. */
+  finish(): Promise<OpenedIndex | undefined>;
+}
 
 /** A stream of today's format, which can be read many times. */
 export interface UpgradedSnapshot {
@@ -88,7 +92,7 @@ class LegacyImport implements RecordsImport {
     return this.#writer.bulk.idle();
   }
 
-  async finish(): Promise<void> {
+  async finish(): Promise<undefined> {
     this.#check.finish();
     await this.#writer.finish(this.#check.translator, this.header.clusterId, putOwnRecords);
   }

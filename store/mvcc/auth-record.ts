@@ -49,18 +49,31 @@ export function decodeAuth(
   location: string,
   records: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>,
 ): AuthTable {
-  let table = EMPTY_AUTH_TABLE;
-  const users = new Map<string, User>();
-  const roles = new Map<string, Role>();
-  for (const { key, value } of records) {
+  const reader = new AuthReader(location);
+  for (const { key, value } of records) reader.add(key, value);
+  return reader.table;
+}
+
+/** Checks and reads the records of the three namespaces, one at a time. */
+export class AuthReader {
+  readonly #location: string;
+  readonly #users = new Map<string, User>();
+  readonly #roles = new Map<string, Role>();
+  table: AuthTable = { ...EMPTY_AUTH_TABLE, users: this.#users, roles: this.#roles };
+
+  constructor(location: string) {
+    this.#location = location;
+  }
+
+  add(key: Uint8Array, value: Uint8Array): void {
+    const location = this.#location;
     decodeBody(location, key, value, (body) => {
       const name = textOf(nameOfAuthKey(key));
-      if (key[0] === NAMESPACE.user) users.set(name, readUser(name, body));
-      else if (key[0] === NAMESPACE.role) roles.set(name, readRole(location, name, body));
-      else table = { ...table, ...readMeta(body) };
+      if (key[0] === NAMESPACE.user) this.#users.set(name, readUser(name, body));
+      else if (key[0] === NAMESPACE.role) this.#roles.set(name, readRole(location, name, body));
+      else this.table = { ...this.table, ...readMeta(body) };
     });
   }
-  return { ...table, users, roles };
 }
 
 function metaRecord(writer: RecordWriter, table: AuthTable): AuthRecord {

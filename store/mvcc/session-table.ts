@@ -46,25 +46,29 @@ export class SessionTable {
   /** The table's share of the state hash, as of the last {@link SessionTable.writeChanges}. */
   readonly hash: Hash128 = emptyHash128();
   readonly #sessions = new Map<number, SessionRecord>();
-  /** The hash of each session's stored record. */
-  readonly #hashes = new Map<number, Hash128>();
+  /** The hash and the size of each session's stored record. */
+  readonly #stored = new Map<number, { readonly hash: Hash128; bytes: number }>();
   /** Sessions that differ from their records. */
   readonly #changed = new Set<number>();
   #outcomes = 0;
+  #recordBytes = 0;
 
-  /** Checks and reads the records of the engine at `location`. */
-  static decode(
-    location: string,
-    records: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[],
-  ): SessionTable {
-    const table = new SessionTable();
-    for (const { key, value } of records) {
-      const session = decodeSession(location, key, value);
-      table.#sessions.set(session.sessionId, session);
-      table.#outcomes += session.outcomes.size;
-      table.#addHash(session.sessionId, key, value);
-    }
-    return table;
+  /** Checks and reads a record of the engine at `location`. */
+  load(location: string, key: Uint8Array, value: Uint8Array): void {
+    const session = decodeSession(location, key, value);
+    this.#sessions.set(session.sessionId, session);
+    this.#outcomes += session.outcomes.size;
+    this.#addRecord(session.sessionId, key, value);
+  }
+
+  /** The number of outcomes in all sessions. */
+  get outcomes(): number {
+    return this.#outcomes;
+  }
+
+  /** The size of the records, as of the last {@link SessionTable.writeChanges}. */
+  get recordBytes(): number {
+    return this.#recordBytes;
   }
 
   /** The number of sessions. It never returns to 0: eviction spares the session in use. */
@@ -115,24 +119,27 @@ export class SessionTable {
     if (this.#changed.size === 0) return;
     subtractHash128(stateHash, this.hash);
     for (const sessionId of this.#changed) {
-      const old = this.#hashes.get(sessionId);
-      if (old !== undefined) subtractHash128(this.hash, old);
+      const old = this.#stored.get(sessionId);
+      if (old !== undefined) subtractHash128(this.hash, old.hash);
+      this.#recordBytes -= old?.bytes ?? 0;
       const session = this.#sessions.get(sessionId);
       if (session !== undefined) {
         const { key, value } = encodeSession(writer, session);
-        this.#addHash(sessionId, key, value);
+        this.#addRecord(sessionId, key, value);
         sink.put(key, value);
-      } else if (this.#hashes.delete(sessionId)) sink.delete(sessionKey(sessionId));
+      } else if (this.#stored.delete(sessionId)) sink.delete(sessionKey(sessionId));
     }
     this.#changed.clear();
     addHash128(stateHash, this.hash);
   }
 
-  #addHash(sessionId: number, engineKey: Uint8Array, engineValue: Uint8Array): void {
-    const hash = this.#hashes.get(sessionId) ?? emptyHash128();
-    hashRecord({ engineKey, engineValue }, hash);
-    addHash128(this.hash, hash);
-    this.#hashes.set(sessionId, hash);
+  #addRecord(sessionId: number, engineKey: Uint8Array, engineValue: Uint8Array): void {
+    const stored = this.#stored.get(sessionId) ?? { hash: emptyHash128(), bytes: 0 };
+    hashRecord({ engineKey, engineValue }, stored.hash);
+    addHash128(this.hash, stored.hash);
+    stored.bytes = engineKey.length + engineValue.length;
+    this.#recordBytes += stored.bytes;
+    this.#stored.set(sessionId, stored);
   }
 
   #raiseFloor(session: SessionRecord, floor: number): void {

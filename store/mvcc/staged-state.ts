@@ -11,7 +11,7 @@ import type { Alarms } from '../alarm';
 import type { AuthStep, AuthTable } from '../auth';
 import type { KeyRange, KeyValue, Revision, WatchEvent } from '../kv';
 import { putAlarms } from './alarm-record';
-import { authDifferences } from './auth-record';
+import { authDifferences, type AuthRecord } from './auth-record';
 import type { ChangePosition } from './change-record';
 import { RecordWriter, type RecordSink } from './checked-record';
 import { putJournal } from './journal';
@@ -34,9 +34,6 @@ export interface StateSource {
   readonly auth: AuthTable;
   readonly sessions: SessionTable;
 }
-
-/** The most that a lease's record takes. */
-const LEASE_BYTES = 64;
 
 /** The change of one key. */
 export interface StagedEvent {
@@ -87,8 +84,10 @@ export class StagedState {
   compactRevision: Revision;
   /** The size of the stored records that commands have read or return, or its equal in work. */
   readBytes = 0;
-  /** What the batch's puts and leases add to the state's size. */
+  /** What the batch's puts and tables add to the state's size. */
   grownBytes = 0;
+  /** How much the records of all tables but the sessions have grown, or shrunk. */
+  tableGrowthBytes = 0;
   members: MemberTable;
   alarms: Alarms;
   auth: AuthTable;
@@ -129,7 +128,6 @@ export class StagedState {
 
   setLease(leaseId: string, lease: LeaseRecord | undefined): void {
     (this.changedLeases ??= new Map()).set(leaseId, lease);
-    if (lease !== undefined) this.grownBytes += LEASE_BYTES;
   }
 
   /** The state hash, also in the middle of a batch. Writes changed users and sessions. */
@@ -146,6 +144,7 @@ export class StagedState {
     assert(term >= this.#base.term, 'the term of applied entries never falls', { term });
     const stateHash = this.stateHash();
     const tablesCrc = this.#writeTables();
+    this.grownBytes += Math.max(0, this.tableGrowthBytes);
     const { writer } = this.encoders;
     const { revision, compactRevision } = this;
     const link = putJournal(writer, this.sink, {
@@ -190,11 +189,13 @@ export class StagedState {
       sumMembers(writer, before, source);
       sumMembers(writer, after, this);
     }
+    this.tableGrowthBytes += after.bytes - before.bytes;
     return (this.#base.tablesCrc - before.crc + after.crc) >>> 0;
   }
 
   #writeAuth(): void {
     for (const each of authDifferences(this.encoders.writer, this.#writtenAuth, this.auth)) {
+      this.tableGrowthBytes += recordBytes(each.new) - recordBytes(each.old);
       if (each.old !== undefined) removeFromStateHash(this.#tablesHash, each.old);
       if (each.new !== undefined) {
         addToStateHash(this.#tablesHash, each.new);
@@ -217,6 +218,10 @@ export class StagedState {
       putRemovedMember(writer, this.sink, member);
     }
   }
+}
+
+function recordBytes(record: AuthRecord | undefined): number {
+  return record === undefined ? 0 : record.engineKey.length + record.engineValue.length;
 }
 
 function sumMembers(

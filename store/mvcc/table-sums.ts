@@ -21,8 +21,11 @@ export class TableSums implements RecordSink {
   readonly hash: Hash128 = emptyHash128();
   /** The sum of the checksums of the records that the state hash does not cover. */
   crc = 0;
+  /** The size of all records. */
+  bytes = 0;
 
   put(engineKey: Uint8Array, engineValue: Uint8Array): void {
+    this.bytes += engineKey.length + engineValue.length;
     if (HASHED.includes(engineKey[0] as number)) {
       addToStateHash(this.hash, { engineKey, engineValue });
     } else this.crc = (this.crc + recordCrc(engineValue)) >>> 0;

@@ -48,7 +48,7 @@ export const HELLO_SCHEMA = 1;
 export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { config, clock, random, logger = nullLogger } = options;
   const { memberId, quotaBytes = QUOTA_BYTES, historyKeptMs = HISTORY_KEPT_MS } = config;
-  const { indexBytes } = config.memory ?? memoryBudget();
+  const { indexBytes, heapBytes } = config.memory ?? memoryBudget();
   const { state, wal, clientUrls, keys, evidence, provisional } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
@@ -279,6 +279,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logger,
     quotaBytes,
     indexBytes,
+    heapBytes,
     undeleteKeptMs: config.undeleteKeptMs ?? 0,
     otherCopies: otherCopiesFinder(options),
     eraseLog: logEraser(options, wal, node.eraseLog),

@@ -106,7 +106,7 @@ export function figuresOf(parts: FiguresParts): () => ReplicaFigures {
       keys: state.current.index.keys,
       changedKeys: { ...applier.changedKeys },
       quotaBytes,
-      indexBytes: indexBytesOf(state.current.index),
+      indexBytes: indexBytesOf({ index: state.current.index, tables: state.current.tableSizes() }),
       indexBudgetBytes: parts.indexBytes,
       hasState: voters.length > 0,
       isReceivingSnapshot: state.isReceiving,

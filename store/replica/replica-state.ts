@@ -185,11 +185,11 @@ export class ReplicaState implements ServedState {
     assert(receiver !== undefined, 'a snapshot is received before it is installed (R43)', {
       index: meta.index,
     });
-    const engine = receiver.take();
+    const { engine, built } = receiver.take();
     this.#received = this.#received.filter((each) => each !== receiver);
     const { engines, store } = this.#options;
     const onFlushDamage = (error: StoreError): void => void this.damage.report(error);
-    const next = await StateStore.open({ ...store, engine, onFlushDamage });
+    const next = await StateStore.open({ ...store, engine, onFlushDamage }, built);
     this.#checkForward(next);
     next.syncEveryBatch = isAlone(next.applied().confState);
     const { faults = noFaults } = store;

@@ -22,11 +22,18 @@ export interface OpenedIndex {
   readonly replayedBytes: number;
 }
 
+/** How an index is built. */
+export interface IndexOptions {
+  readonly tuning: StoreTuning;
+  /** Called after each chunk of changes, with their number so far. It may throw to give up. */
+  readonly onGrown?: ((index: KeyIndex, changes: number) => void) | undefined;
+}
+
 /** Throws `STORE_CORRUPT` at a missing change. The caller compares the hash. */
 export async function openIndex(
   engine: KvEngine,
   state: IndexedState,
-  tuning: StoreTuning,
+  { tuning, onGrown }: IndexOptions,
 ): Promise<OpenedIndex> {
   const { location } = engine;
   const loaded = await load(engine, state, tuning).catch((error: unknown) => {
@@ -38,12 +45,15 @@ export async function openIndex(
   const index = loaded?.index ?? new KeyIndex(tuning.index);
   const replay = new Replay({ ...state, location, revision }, index);
   let replayedBytes = 0;
+  let changes = 0;
   const iterator = engine.iterate(changeBounds(revision + 1));
   for await (const chunk of chunksOf(iterator, tuning.changeChunk.records)) {
     for (const { key, value } of chunk) {
       replay.add(decodeChange(location, key, value), key.length + value.length);
       replayedBytes += value.length + tuning.storedIndex.changeBytes;
     }
+    changes += chunk.length;
+    onGrown?.(index, changes);
   }
   replay.end(state.revision);
   return { index, stored: loaded?.stored, replayedBytes };

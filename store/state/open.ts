@@ -1,29 +1,20 @@
 /** Opens a state: initializes an empty engine, or checks and loads an existing one. */
-import type { Alarms } from '../alarm';
-import type { AuthTable } from '../auth';
-import { chunksOf, type EngineEntry, type KvEngine } from '../engine';
+import type { KvEngine } from '../engine';
 import { storeError } from '../errors';
 import {
   corrupt,
-  decodeAlarm,
   decodeApplied,
-  decodeAuth,
   decodeClusterId,
   decodeDamaged,
   decodeFlushed,
   decodeInstalled,
-  decodeLease,
-  decodeMember,
   decodeMetaCounter,
-  decodeRemovedMember,
   EMPTY_CONFIGURATION,
   emptyApplied,
   FIRST_REVISION,
   initialConfiguration,
   initialMemberTable,
   META_KEYS,
-  NAMESPACE,
-  namespaceBounds,
   putApplied,
   putClusterId,
   putFlushed,
@@ -31,32 +22,28 @@ import {
   putMetaCounter,
   RecordWriter,
   SCHEMA_VERSION,
-  SessionTable,
-  TABLE_NAMESPACES,
   TableSums,
   type AppliedRecord,
   type FlushedRecord,
   type HistoryStart,
-  type LeaseRecord,
-  type MemberTable,
   type PeerAddress,
 } from '../mvcc';
-import { DEFAULT_TUNING } from '../tuning';
+import { DEFAULT_TUNING, type StoreTuning } from '../tuning';
 import type { AppliedPosition } from './apply/batch-result';
 import { checkIntegrity } from './integrity/integrity';
-import { openIndex, type OpenedIndex } from './open-index';
+import { openIndex, type IndexOptions, type OpenedIndex } from './open-index';
+import { checkTables, openTables, type OpenedTables } from './open-tables';
 import { openRetained, type OpenedRetained } from './retained/open-retained';
 import type { StateStoreOptions } from './state-options';
 
-/** The parts of a state that are loaded into memory at open. */
-export interface OpenedState extends OpenedIndex, HistoryStart {
+/** Where a state and its history are. */
+interface Position extends HistoryStart {
   readonly applied: AppliedRecord;
   readonly flushed: FlushedRecord;
-  readonly leases: Map<string, LeaseRecord>;
-  readonly members: MemberTable;
-  readonly alarms: Alarms;
-  readonly auth: AuthTable;
-  readonly sessions: SessionTable;
+}
+
+/** The parts of a state that are loaded into memory at open. */
+export interface OpenedState extends OpenedIndex, OpenedTables, Position {
   /** See `StateStore.installedSnapshot`. */
   readonly installed: AppliedPosition | undefined;
 }
@@ -66,43 +53,78 @@ export interface LoadedState extends OpenedState {
   readonly retained: OpenedRetained;
 }
 
+/** How a state is opened. */
+export interface OpenOptions extends Partial<IndexOptions> {
+  readonly clusterId: string;
+  /** What an empty engine begins with. None if this member is to join a cluster. */
+  readonly initialMembers?: readonly PeerAddress[];
+}
+
 /** Like {@link openState}, with the retained history's record. */
-export async function loadState(options: StateStoreOptions): Promise<LoadedState> {
-  const { engine, clusterId, initialMembers = [], clock, tuning = DEFAULT_TUNING } = options;
+export async function loadState(
+  options: StateStoreOptions,
+  built?: OpenedIndex,
+): Promise<LoadedState> {
+  const { engine, initialMembers = [], clock } = options;
   const isFounding = initialMembers.length > 0 && (await isEmpty(engine));
-  const opened = await openState(engine, clusterId, initialMembers, tuning);
+  const opened = await openState(engine, options, built);
   return { ...opened, retained: await openRetained(engine, { ...opened, isFounding }, clock) };
 }
 
 /**
- * Opens the state in `engine`, which must be empty or hold a whole state of this cluster. An empty
- * one begins with `initialMembers`, without any if this member is to join a cluster.
+ * Opens the state in `engine`, which must be empty or hold a whole state of this cluster. `built`
+ * is its index, if the import that filled the engine has one.
  */
 export async function openState(
   engine: KvEngine,
-  clusterId: string,
-  initialMembers: readonly PeerAddress[],
-  tuning = DEFAULT_TUNING,
+  { clusterId, initialMembers = [], tuning = DEFAULT_TUNING, onGrown }: OpenOptions,
+  built?: OpenedIndex,
 ): Promise<OpenedState> {
-  const { location } = engine;
   if (await isEmpty(engine)) await create(engine, clusterId, initialMembers);
+  const position = await readPosition(engine, clusterId);
+  const { revision } = position.applied;
+  const sums = new TableSums();
+  const tables = await openTables(engine, sums);
+  const opened = built ?? (await openIndex(engine, { ...position, revision }, { tuning, onGrown }));
+  checkSums(engine, position, sums, opened);
+  return { ...opened, ...position, ...tables, installed: readInstalled(engine) };
+}
+
+/** Runs the checks of {@link openState} on a whole state, and keeps only its index. */
+export async function checkState(
+  engine: KvEngine,
+  clusterId: string,
+  tuning: StoreTuning,
+): Promise<OpenedIndex> {
+  const position = await readPosition(engine, clusterId);
+  const { revision } = position.applied;
+  const sums = new TableSums();
+  await checkTables(engine, sums);
+  const opened = await openIndex(engine, { ...position, revision }, { tuning });
+  checkSums(engine, position, sums, opened);
+  return opened;
+}
+
+async function readPosition(engine: KvEngine, clusterId: string): Promise<Position> {
+  const { location } = engine;
   checkLayout(engine);
   checkOwner(engine, clusterId);
   const applied = decodeApplied(location, required(engine, 'applied'));
   const flushed = decodeFlushed(location, required(engine, 'flushed'));
   await checkIntegrity(engine, applied, flushed);
-  const start = {
-    compactDone: readCounter(engine, META_KEYS.compactDone) ?? 0,
-    baseRevision: readCounter(engine, META_KEYS.baseRevision) ?? FIRST_REVISION,
-  };
-  const records = await readTables(engine);
-  const sums = new TableSums();
-  for (const { key, value } of records) sums.put(key, value);
-  const tables = decodeTables(location, records);
-  const opened = await openIndex(engine, { ...start, revision: applied.revision }, tuning);
-  const mismatch = sums.mismatch(applied, opened.index.hash);
+  const compactDone = readCounter(engine, META_KEYS.compactDone) ?? 0;
+  const baseRevision = readCounter(engine, META_KEYS.baseRevision) ?? FIRST_REVISION;
+  return { applied, flushed, compactDone, baseRevision };
+}
+
+function checkSums(
+  { location }: KvEngine,
+  { applied }: Position,
+  sums: TableSums,
+  { index }: OpenedIndex,
+): void {
+  const mismatch = sums.mismatch(applied, index.hash);
   if (mismatch !== undefined) throw corrupt(location, mismatch);
-  return { ...opened, ...start, ...tables, applied, flushed, installed: readInstalled(engine) };
 }
 
 async function isEmpty(engine: KvEngine): Promise<boolean> {
@@ -187,36 +209,4 @@ function readInstalled(engine: KvEngine): AppliedPosition | undefined {
 function readCounter(engine: KvEngine, key: Uint8Array): number | undefined {
   const value = engine.getSync(key);
   return value && decodeMetaCounter(engine.location, key, value);
-}
-
-async function readTables(engine: KvEngine): Promise<EngineEntry[]> {
-  const { start } = namespaceBounds(TABLE_NAMESPACES[0] as number);
-  const { end } = namespaceBounds(TABLE_NAMESPACES.at(-1) as number);
-  const records: EngineEntry[] = [];
-  for await (const chunk of chunksOf(engine.iterate({ start, end }))) records.push(...chunk);
-  return records;
-}
-
-function decodeTables(
-  location: string,
-  records: readonly EngineEntry[],
-): Pick<OpenedState, 'leases' | 'members' | 'alarms' | 'auth' | 'sessions'> {
-  const within = (...namespaces: number[]): EngineEntry[] =>
-    records.filter(({ key }) => namespaces.includes(key[0] as number));
-  const decoded = <T>(
-    namespace: number,
-    decode: (location: string, key: Uint8Array, value: Uint8Array) => T,
-  ): T[] => within(namespace).map(({ key, value }) => decode(location, key, value));
-  const members = decoded(NAMESPACE.member, decodeMember);
-  const removed = decoded(NAMESPACE.removedMember, decodeRemovedMember);
-  return {
-    leases: new Map(decoded(NAMESPACE.lease, decodeLease).map((each) => [each.leaseId, each])),
-    members: {
-      members: new Map(members.map((member) => [member.memberId, member])),
-      removed: new Map(removed.map((member) => [member.memberId, member])),
-    },
-    alarms: decoded(NAMESPACE.alarm, decodeAlarm),
-    auth: decodeAuth(location, within(NAMESPACE.auth, NAMESPACE.user, NAMESPACE.role)),
-    sessions: SessionTable.decode(location, within(NAMESPACE.session)),
-  };
 }

@@ -80,6 +80,8 @@ export class Reclaimer {
     for (const range of [changes, namespaceBounds(NAMESPACE.index)])
       await this.run(range, mode, options);
     if (mode === 'reclaim') return !isClosed();
+    // Ended leases would keep data that fits only by its compression beyond the quota.
+    await this.run(namespaceBounds(NAMESPACE.lease), 'reclaim', options);
     // LevelDB reports a failed merge only at the next write, which then moves the engine (S66).
     await this.deleteUnpinned();
     return !isClosed() && engine.location === location;

@@ -26,11 +26,13 @@ import { CurrentTables } from './apply/current-tables';
 import { stageBatch, type BatchBase, type StagedBatch } from './apply/stage-batch';
 import { choreQueue } from './chore-queue';
 import { Compactor } from './compactor';
+import { usedBytesOf } from './fill';
 import { Flusher } from './flusher';
 import { IndexStore } from './index-store';
 import { StateChecks } from './integrity/state-checks';
 import { StateHashes } from './integrity/state-hashes';
 import { loadState, type LoadedState } from './open';
+import type { OpenedIndex } from './open-index';
 import { attachedKeys } from './read/attached-keys';
 import type { ScanSource } from './read/change-scan';
 import { EventReader } from './read/event-reader';
@@ -50,6 +52,7 @@ import { writeRaisedRevision } from './snapshot/raise-revision';
 import type { ExportContent, StateExport } from './snapshot/state-export';
 import { TableSnapshots } from './snapshot/table-snapshots';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
+import { measureTables, type TableSizes } from './table-sizes';
 
 /** The state of one replica. */
 export class StateStore {
@@ -88,14 +91,14 @@ export class StateStore {
   readonly checks: StateChecks;
   readonly exports: OpenExports;
   readonly fileSource: FileSource;
-  /** What puts and leases have added to the state's size since it was opened. */
+  /** What puts and tables have added to the state's size since it was opened. */
   grownBytes = 0;
   /** Whether each batch is synced: in the background, if the engine can do that (S6). */
   syncEveryBatch: boolean;
 
-  /** Opens and checks a state. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
-  static async open(options: StateStoreOptions): Promise<StateStore> {
-    return new StateStore(options, await loadState(options));
+  /** Opens and checks a state, like `openState`. Fails with `STORE_CORRUPT` or `STORE_INVALID`. */
+  static async open(options: StateStoreOptions, built?: OpenedIndex): Promise<StateStore> {
+    return new StateStore(options, await loadState(options, built));
   }
 
   private constructor(options: StateStoreOptions, opened: LoadedState) {
@@ -265,9 +268,18 @@ export class StateStore {
     return this.#views.use(() => this.#engine.sizeBytes());
   }
 
-  /** The size of the live keys' records and of the uncompacted history, before compression. */
+  /** See {@link usedBytesOf}. */
   usedBytes(): number {
-    return this.index.liveBytes + this.index.history.bytesFrom(this.#applied.compactRevision);
+    return usedBytesOf(this.index, this.tableSizes(), this.#applied.compactRevision);
+  }
+
+  tableSizes(): TableSizes {
+    return measureTables(this.#source);
+  }
+
+  /** A running total of the records that were removed, and may still be in the files. */
+  removedBytes(): number {
+    return this.index.history.removedBytes + this.#source.removedBytes;
   }
 
   /**

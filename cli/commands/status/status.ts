@@ -208,7 +208,7 @@ export function alarmLines(responses: readonly EndpointStatus[]): readonly strin
     if (indexCause !== undefined) {
       return (
         `ALARM: NOSPACE: ${name} is short of memory: ${indexCause}; delete keys ` +
-        '(see keelson du), or give it more memory'
+        '(see keelson du), revoke leases, or give it more memory'
       );
     }
     return `ALARM: NOSPACE: ${name} exceeded its quota; delete data (see keelson du), or raise --quota-bytes`;

@@ -41,20 +41,24 @@ function tapStates(sink: TapSink): () => void {
   // eslint-disable-next-line @typescript-eslint/unbound-method -- called with its `this` below
   const { apply } = StateStore.prototype;
   const pending = new WeakMap<StateStore, StateEntry[]>();
-  StateStore.open = async (options) => {
+  StateStore.open = async (options, built) => {
     const engine = options.engine instanceof OverlayEngine ? options.engine.base : options.engine;
     const opened: { state?: StateStore } = {};
-    const state = await open.call(StateStore, {
-      ...options,
-      onApplied: (outcome) => {
-        const { state: own } = opened;
-        if (own !== undefined) {
-          const entries = pending.get(own)?.splice(0, outcome.results.length) ?? [];
-          sink.applied(engine, own, { entries, outcome, confState: own.applied().confState });
-        }
-        options.onApplied?.(outcome);
+    const state = await open.call(
+      StateStore,
+      {
+        ...options,
+        onApplied: (outcome) => {
+          const { state: own } = opened;
+          if (own !== undefined) {
+            const entries = pending.get(own)?.splice(0, outcome.results.length) ?? [];
+            sink.applied(engine, own, { entries, outcome, confState: own.applied().confState });
+          }
+          options.onApplied?.(outcome);
+        },
       },
-    });
+      built,
+    );
     opened.state = state;
     pending.set(state, []);
     sink.opened(engine, state);

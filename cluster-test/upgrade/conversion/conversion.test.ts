@@ -4,10 +4,10 @@
  * Method: the archive has the records and the snapshot of a small state of 0.9.0, and what that
  * release read from it. It has unfinished sweeps, retained history, users, leases and a session.
  */
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { equalBytes } from '../../../base/encoding/bytes';
+import { EMPTY_BYTES, equalBytes } from '../../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
 import { MemoryEngine, MemoryEngineSet, type EngineEntry } from '../../../store/engine';
@@ -16,13 +16,21 @@ import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { hasLegacyLayout, LegacySnapshotCheck, upgradeSnapshot } from '../../../store/legacy';
 import { checkCapacity } from '../../../store/legacy/needs';
 import { OLD_NAMESPACE } from '../../../store/legacy/records';
-import { META_KEYS, NAMESPACE, putDamaged, putInstalled } from '../../../store/mvcc';
+import { KeyIndex, META_KEYS, NAMESPACE, putDamaged, putInstalled } from '../../../store/mvcc';
 import { putMetaCounter, RecordWriter, type RecordSink } from '../../../store/mvcc';
 import { indexBytesOf, SnapshotCheck } from '../../../store/state';
 import { Bench, CONF, put, times } from '../../../store/state/test-support';
 import { DEFAULT_TUNING, tuningWith } from '../../../store/tuning';
 import { unpack } from '../frozen/archive';
-import { convert, describeState, enginesWith, expectSame, fill, recordsOf } from './states';
+import {
+  convert,
+  describeState,
+  enginesWith,
+  expectSame,
+  fill,
+  oldStateOf,
+  recordsOf,
+} from './states';
 
 interface Frozen {
   /** Keys and values in hex. */
@@ -155,7 +163,7 @@ t.test('without enough space or memory it changes nothing, and says how much', a
   await withEngines(async (engines) => fill(await engines.open(), records));
   await t.rejects(
     withEngines((engines) => convert(engines, { indexBytes: 1_000 })),
-    { code: 'STORE_NO_SPACE', message: /its keys needs 1 MiB of memory.* Run it with 64 MiB/ },
+    { code: 'STORE_NO_SPACE', message: /leases need 1 MiB of memory.* Run it with 64 MiB/ },
   );
   let freeBytes = 14 * 2 ** 20;
   disk.freeBytes = () => Promise.resolve(freeBytes);
@@ -178,7 +186,10 @@ t.test('a state that would be full for good stays, and names what it needs', asy
   t.notOk(hasLegacyLayout(converted.current), 'it is full already');
   const { store } = await Bench.open(converted.current);
   const { index } = store;
-  const quotaBytes = Math.ceil(store.usedBytes() / 0.9);
+  const tables = store.tableSizes();
+  // The alarm's record is not in `withRoom`.
+  const { key, value } = records.find((each) => !withRoom.includes(each))!;
+  const quotaBytes = Math.ceil((store.usedBytes() - key.length - value.length) / 0.9);
   const engines = await enginesWith(withRoom);
   await t.rejects(convert(engines, { quotaBytes: index.liveBytes }), {
     code: 'STORE_NO_SPACE',
@@ -186,8 +197,11 @@ t.test('a state that would be full for good stays, and names what it needs', asy
   });
   await expectUnchanged(engines, withRoom);
   for (const [capacity, why] of [
-    [{ quotaBytes: store.usedBytes(), indexBytes: indexBytesOf(index) }, 'it just fits'],
-    [{ quotaBytes: index.liveBytes / 0.89 }, 'a compaction will make room'],
+    [
+      { quotaBytes: store.usedBytes(), indexBytes: indexBytesOf({ index, tables }) },
+      'it just fits',
+    ],
+    [{ quotaBytes: (index.liveBytes + tables.recordBytes) / 0.89 }, 'a compaction will make room'],
   ] as const) {
     await t.resolves(convert(await enginesWith(withRoom), capacity), why);
   }
@@ -197,10 +211,58 @@ t.test('the index of a converted state must leave the room for deletes', async (
   const bench = await Bench.open();
   await bench.apply(...times(1_000, (i) => put(`k${i}`, '')));
   const { index } = bench.store;
-  const sizes = { index, usedBytes: 0, fileBytes: 0, density: 1, alarms: [] };
+  const tables = bench.store.tableSizes();
+  const sizes = { index, tables, usedBytes: 0, fileBytes: 0, density: 1, alarms: [] };
   const check = (indexBytes: number): void => checkCapacity(bench.engine, sizes, { indexBytes });
-  t.throws(() => check(index.memoryBytes), /its keys needs 1 MiB of memory.* Run it with 64 MiB/);
-  t.doesNotThrow(() => check(indexBytesOf(index)));
+  t.throws(() => check(index.memoryBytes), /leases need 1 MiB of memory.* Run it with 64 MiB/);
+  t.doesNotThrow(() => check(indexBytesOf(sizes)));
+});
+
+t.test('keys with a long common prefix need only the memory of their index', async (t) => {
+  const old = oldStateOf(times(2_000, (i) => [`${'/deep'.repeat(600)}/${i}`, EMPTY_BYTES]));
+  await t.resolves(convert(await enginesWith(old), { indexBytes: 600_000 }), 'a tenth of them');
+  await t.rejects(convert(await enginesWith(old), { indexBytes: 200_000 }), /of memory/);
+});
+
+t.test('history beyond the budget is converted, but no index beyond the memory', async (t) => {
+  const { store } = await Bench.open((await convert(await enginesWith(records))) as MemoryEngine);
+  const indexBytes = Math.ceil(
+    0.6 * indexBytesOf({ index: store.index, tables: { memoryBytes: 0 } }),
+  );
+  await t.resolves(convert(await enginesWith(records), { indexBytes }));
+  const old = oldStateOf(times(10_000, (i) => [`${i}${'-'.repeat(1_000)}`, EMPTY_BYTES]));
+  const engines = await enginesWith(old);
+  const before = await recordsOf(engines.current);
+  const puts = t.capture(KeyIndex.prototype, 'put', Reflect.get(KeyIndex.prototype, 'put'));
+  await t.rejects(convert(engines, { indexBytes: 1_000_000 }), /need 1\d MiB.* compact their/);
+  t.ok(puts().length <= 2_000, 'it stops early');
+  await expectUnchanged(engines, before);
+});
+
+t.test('the disk space that the manual names is enough for any kind of values', async (t) => {
+  const random = new SeededRandom('values');
+  for (const [name, count, valueOf] of [
+    ['none', 10_000, () => EMPTY_BYTES],
+    ['compressible', 100, () => new Uint8Array(100_000)],
+    ['random', 30, () => random.bytes(100_000)],
+  ] as const) {
+    const root = join(folder, name);
+    mkdirSync(root);
+    const disk = new RealDisk(root);
+    const engines = new LevelEngineSet({ disk, root });
+    const old = await engines.open();
+    await fill(old, oldStateOf(times(count, (i) => [`${i}`, valueOf()])));
+    await old.flush();
+    const oldBytes = await old.sizeBytes();
+    await engines.close();
+    const neededBytes = Math.ceil(2.5 * oldBytes) + 80 * count;
+    disk.freeBytes = () => Promise.resolve(neededBytes + 16 * 2 ** 20);
+    const again = new LevelEngineSet({ disk, root });
+    const bytes = await (await convert(again)).sizeBytes();
+    await again.close();
+    await disk.close();
+    t.ok(bytes < neededBytes, `${name}: ${bytes} of ${neededBytes} bytes`);
+  }
 });
 
 t.test('the records that describe the member survive, and the check is done', async (t) => {

@@ -1,11 +1,15 @@
 /** Moves an old state into today's engines, and describes a state of either release. */
 import { deepStrictEqual } from 'node:assert';
-import { bytesId, EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { bytesId, EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
+import { NO_ID } from '../../../base/encoding/hex-id';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { MemoryEngineSet, readAll, type EngineEntry, type KvEngine } from '../../../store/engine';
 import type { EngineSet } from '../../../store/engine';
 import type { WatchEvent } from '../../../store/kv';
 import { openCurrentLayout, type ConversionOptions } from '../../../store/legacy';
+import { OLD_NAMESPACE } from '../../../store/legacy/records';
+import { addToStateHash, emptyApplied, META_KEYS, putApplied } from '../../../store/mvcc';
+import { putClusterId, putFlushed, putMetaCounter, RecordWriter } from '../../../store/mvcc';
 import type { StateStore } from '../../../store/state';
 import { ALL, at, CLUSTER } from '../../../store/state/test-support';
 
@@ -45,6 +49,37 @@ export async function enginesWith(
 ): Promise<MemoryEngineSet> {
   await fill(engines.current, records);
   return engines;
+}
+
+/** The records of a state of 0.9.0 that has these keys and values, and no history. */
+export function oldStateOf(pairs: readonly (readonly [string, Uint8Array])[]): EngineEntry[] {
+  const writer = new RecordWriter();
+  const records: EngineEntry[] = [];
+  const sink = {
+    put: (key: Uint8Array, value: Uint8Array) => void records.push({ key, value }),
+    delete: () => undefined,
+  };
+  const revision = at(pairs.length + 1);
+  const applied = { ...emptyApplied(), revision, compactRevision: at(revision + 1) };
+  for (const [i, [key, value]] of pairs.entries()) {
+    writer.key(OLD_NAMESPACE.current).raw(utf8(key)).body();
+    writer
+      .varint(i + 2)
+      .varint(i + 2)
+      .varint(0)
+      .varint(1)
+      .optionalId(NO_ID)
+      .raw(value)
+      .putInto(sink);
+  }
+  for (const { key, value } of records) {
+    addToStateHash(applied.stateHash, { engineKey: key, engineValue: value });
+  }
+  putMetaCounter(writer, sink, META_KEYS.schema, 4);
+  putClusterId(writer, sink, CLUSTER);
+  putApplied(writer, sink, applied);
+  putFlushed(writer, sink, applied);
+  return records;
 }
 
 /** Opens the engine as a start does. */

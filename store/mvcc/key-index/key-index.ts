@@ -74,6 +74,11 @@ export class KeyIndex extends IndexReader {
     return this.list.memoryBytes + this.history.memoryBytes + this.leases.memoryBytes;
   }
 
+  /** The part of {@link memoryBytes} that is for leases, and so on the heap. */
+  get leaseBytes(): number {
+    return this.leases.memoryBytes;
+  }
+
   /** About how much of {@link memoryBytes} is for deleted keys. It takes time for each page. */
   deletedKeysBytes(): number {
     const share = ({ length, live }: KeyPage): number => (length === 0 ? 0 : 1 - live / length);

@@ -16,12 +16,12 @@ export class FillMeter {
   readonly #state: ServedState;
   readonly #capacity: Capacity;
   #measured: StateStore | undefined;
-  /** The index's count of removed bytes when the last complete pass began. */
+  /** The state's `removedBytes` when the last complete pass began. */
   #reclaimedBytes = -Infinity;
   #density = 1;
   /**
    * The least that the data was, less the state's `grownBytes` then. So the data counts as growing
-   * only by puts and leases, and the records of deletes cannot fill a store.
+   * only by puts and tables, and the records of deletes cannot fill a store.
    */
   #baseBytes = Infinity;
 
@@ -32,14 +32,14 @@ export class FillMeter {
 
   /** The removed records that may still be in the files; Infinity before a state's first pass. */
   get deadBytesMax(): number {
-    return this.#state.current.index.history.removedBytes - this.#reclaimedBytes;
+    return this.#state.current.removedBytes() - this.#reclaimedBytes;
   }
 
   /** Undefined if the state was replaced meanwhile. */
   async measure(): Promise<Fill | undefined> {
     const state = this.#state.current;
     const { index, grownBytes: earlierGrownBytes } = state;
-    const earlierBytes = heldBytesOf(index);
+    const earlierBytes = heldBytesOf({ index, tables: state.tableSizes() });
     const fileBytes = await state.sizeBytes();
     if (state !== this.#state.current) return undefined;
     if (state !== this.#measured) {
@@ -50,14 +50,21 @@ export class FillMeter {
     }
     // Dead records only add to the files, so the least ratio since the last pass is the best.
     const earlier = this.deadBytesMax > 0 ? this.#density : 1;
-    const heldBytes = Math.min(earlierBytes, heldBytesOf(index));
+    const tables = state.tableSizes();
+    const heldBytes = Math.min(earlierBytes, heldBytesOf({ index, tables }));
     this.#density = Math.min(earlier, (fileBytes + 1) / (heldBytes + 1));
-    const sizes = { index, usedBytes: state.usedBytes(), fileBytes, density: this.#density };
+    const sizes = {
+      index,
+      tables,
+      usedBytes: state.usedBytes(),
+      fileBytes,
+      density: this.#density,
+    };
     this.#baseBytes = Math.min(this.#baseBytes, dataBytesOf(sizes) - earlierGrownBytes);
     return new Fill(sizes, this.#capacity, this.#baseBytes + state.grownBytes);
   }
 
-  /** A pass has ended that began at this `removedBytes` of the index's history. */
+  /** A pass has ended that began at this `removedBytes` of the state. */
   reclaimed(removedBytes: number): void {
     this.#reclaimedBytes = removedBytes;
     this.#density = 1;

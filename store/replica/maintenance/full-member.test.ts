@@ -10,6 +10,7 @@ import { NO_ID } from '../../../base/encoding/hex-id';
 import type { KvEngine } from '../../engine';
 import type { Operation, Revision } from '../../kv';
 import { memoryBudget } from '../../memory-budget';
+import { NAMESPACE } from '../../mvcc';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { DEFAULT_TUNING } from '../../tuning';
 import type { ReplicaConfig } from '../replica-options';
@@ -181,7 +182,7 @@ t.test('an index that lacks memory raises the alarm, and names that cause', asyn
   await cluster.leader();
   await fill((n) => `k${10 + n}`, 20, { keys: 100 });
   await wait(10);
-  const cause = /its index of 2000 keys needs \d+ bytes of a memory budget of 200000/;
+  const cause = /its 2000 keys, 0 leases and its users need \d+ bytes of a memory budget of 200000/;
   await t.rejects(write(put('a')), { ...FULL, message: cause });
   t.match(warnings.at(-1), ['raised an alarm', { reason: cause }]);
   t.notMatch(JSON.stringify(warnings.at(-1)), /"(cause|error)":/, 'the log holds back no repeat');
@@ -196,6 +197,69 @@ t.test('an index that lacks memory raises the alarm, and names that cause', asyn
   const { revision } = await write(put('a'));
   t.ok(own().compactRevision() < revision - 5, 'the newest deletes stay');
   t.equal((await run(own().status())).indexCause, undefined);
+});
+
+t.test('leases fill the quota, the memory or the heap, and their end clears it', async (t) => {
+  for (const [config, cause] of [
+    [{ quotaBytes: 5_000 }, /Delete data or revoke leases/],
+    [{ memory: { ...memoryBudget(), indexBytes: 90_000 } }, /300 leases .* memory budget of 90000/],
+    [{ memory: { ...memoryBudget(), heapBytes: 90_000 } }, /300 leases .* 90000 of the heap/],
+  ] as const) {
+    const { cluster, leader, run, wait, own, write } = await setUp(t, 1, {});
+    const grants = Array.from({ length: 300 }, (_, i) => own().grantLease(i < 200 ? 60 : 3_600));
+    const [renewed, revoked] = (await run(Promise.all(grants))).slice(200);
+    t.ok((await run(own().status())).databaseBytes > 300 * 16);
+    // As after an upgrade, the store is beyond its limit from the start.
+    await cluster.stop(leader);
+    await cluster.start(leader, config);
+    await wait(10);
+    await t.rejects(run(own().grantLease(60)), { ...FULL, message: cause });
+    await t.rejects(write(put('a')), FULL);
+    t.equal((await run(own().keepAliveLease(renewed!.leaseId))).ttlSeconds, 3_600);
+    await run(own().revokeLease(revoked!.leaseId));
+    await wait(60);
+    await t.resolves(run(own().grantLease(60)), 'once most have expired');
+  }
+});
+
+t.test('a member that its users leave short of memory adds no more of them', async (t) => {
+  for (const config of [{ quotaBytes: 100_000 }, MEMORY]) {
+    const { run, wait, own, write } = await setUp(t, 1, config);
+    const change = (kind: 'roleAdd' | 'roleDelete', i: number) =>
+      run(own().changeAuth({ kind, role: `${i}${'-'.repeat(10_000)}` }));
+    for (let i = 0; i < 21; i++) await change('roleAdd', i);
+    await wait(5);
+    await t.rejects(write(put('a')), FULL);
+    if (config === MEMORY) await t.rejects(change('roleAdd', 21), FULL);
+    else await t.resolves(change('roleAdd', 21), 'as in etcd');
+    for (let i = 0; i < 21; i++) await change('roleDelete', i);
+    await wait(5);
+    await t.resolves(write(put('a')));
+  }
+});
+
+t.test('leases that have ended do not keep a compressed store full', async (t) => {
+  const { leader, run, wait, own, write, fill } = await setUp(t, 1, { quotaBytes: 10_000 });
+  compress(leader, 0.01);
+  await fill((n) => `k${n}`, 8, { bytes: 100_000 });
+  await wait(5);
+  await write(put('a'));
+  const engine: KvEngine = leader.engines.current;
+  const sizeBytes = engine.sizeBytes.bind(engine);
+  const reclaim = engine.reclaim.bind(engine);
+  let leaseBytes = 3_000;
+  engine.sizeBytes = async () => (await sizeBytes()) + leaseBytes;
+  engine.reclaim = (range, options) => {
+    if (range.start[0] === NAMESPACE.lease) leaseBytes = 0;
+    return reclaim(range, options);
+  };
+  await wait(5);
+  leaseBytes = 3_000;
+  await run(Promise.all(Array.from({ length: 150 }, () => own().grantLease(20))));
+  await wait(5);
+  await t.rejects(write(put('a')), FULL);
+  await wait(30);
+  await t.resolves(write(put('a')));
 });
 
 t.test('long keys that are deleted clear the alarm of the index', async (t) => {

@@ -34,6 +34,8 @@ export interface MemberJobsOptions extends Omit<CheckOptions, 'onCorruption'> {
   readonly quotaBytes: number;
   /** The memory budget of the index. */
   readonly indexBytes: number;
+  /** See `MemoryBudget.heapBytes`. */
+  readonly heapBytes?: number;
   readonly undeleteKeptMs: number;
   readonly otherCopies: FindOtherCopies;
   /** Absent if the state has no log. */

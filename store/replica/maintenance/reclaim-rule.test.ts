@@ -15,6 +15,7 @@ function waste({
 }): Waste {
   return {
     index: { liveBytes: held * MB, history: { bytesFrom: () => 0 } } as never,
+    tables: { leases: 0, recordBytes: 0, sessionBytes: 0, memoryBytes: 0 },
     usedBytes: held * MB,
     fileBytes: files * MB,
     deadBytesMax: dead * MB,

@@ -31,14 +31,14 @@ export function threatensQuota(waste: Waste, quotaBytes: number, limitBytes: num
  * history may, so what that gives up is freed.
  */
 export function isTight(sizes: Sizes, spareBytes: number, tuning: StoreTuning): boolean {
-  const wasteBytes = Math.max(0, sizes.fileBytes - sizes.density * heldBytesOf(sizes.index));
+  const wasteBytes = Math.max(0, sizes.fileBytes - sizes.density * heldBytesOf(sizes));
   return wasteBytes > FREE_SHARE * (spareBytes - tuning.retained.reserveBytes);
 }
 
 /** Whether a pass would free enough for its work. New data must not be taken for waste. */
 export function isWasteful(waste: Waste, tuning: StoreTuning): boolean {
-  const { index, fileBytes, density, deadBytesMax, isDiskTight } = waste;
-  const heldBytes = heldBytesOf(index);
+  const { fileBytes, density, deadBytesMax, isDiskTight } = waste;
+  const heldBytes = heldBytesOf(waste);
   const share = isDiskTight ? TIGHT_SHARE : 1;
   const bytesMin = isDiskTight
     ? Math.min(TIGHT_BYTES_MIN, tuning.wasteBytesMin)

@@ -118,9 +118,9 @@ export class SpaceKeeper {
 
   async #run({ mode, isForced }: Pass, { signal, pause }: StepControl): Promise<void> {
     const { state, clock, logger, meter } = this.#options;
-    const { compactor, index, retainer, reclaimer, tuning } = state.current;
+    const { compactor, retainer, reclaimer, tuning } = state.current;
     const { compactDone } = compactor;
-    const { removedBytes } = index.history;
+    const removedBytes = state.current.removedBytes();
     const wanted = wantedPassOf(state.current) === mode ? retainer.passes.wanted : undefined;
     if (wanted) retainer.passes.wanted = undefined;
     // Under the alarm, clients wait for this very pass.

@@ -1,7 +1,12 @@
 /** Takes the commands of clients into the log, or rejects those that apply would reject anyway. */
 import { hasAlarm, shownAlarms, type Alarms } from '../../alarm';
 import type { Caller } from '../../auth';
-import { refusedByAlarms, type CommandBody, type CommandResult } from '../../command';
+import {
+  refusedByAlarms,
+  refusedByMemory,
+  type CommandBody,
+  type CommandResult,
+} from '../../command';
 import type { OptimisticPutOptions, Txn } from '../../kv';
 import type { WriteAttempt } from '../../write-id';
 import { following, type ServedState } from '../replica-state';
@@ -38,9 +43,12 @@ export class ClientWrites {
       return excess ? Promise.reject(excess) : this.submit({ ...body, isLarge: true }, attempt);
     }
     // An alarm may be younger than the first attempt, so for a repeat the log decides.
-    const refusal =
-      refusedByAlarms(isRepeat === true ? [] : this.#alarms(), body, indexCause) ??
-      (body.kind === 'auth' ? checkAuthBytes(body.change) : undefined);
+    const alarms = isRepeat === true ? [] : this.#alarms();
+    let refusal = refusedByAlarms(alarms, body, indexCause);
+    if (body.kind === 'auth') {
+      refusal ??=
+        checkAuthBytes(body.change) ?? refusedByMemory(alarms, body.change, indexCause?.());
+    }
     if (refusal !== undefined) return Promise.reject(refusal);
     // For unknown clients the kind is the flow, so that a grant or a compaction passes their puts.
     const demand = {

@@ -12,7 +12,7 @@ import { MemoryEngineSet, OverlayEngineSet, readAll } from '../../engine';
 import { LevelEngineSet } from '../../engine/level/level-engine-set';
 import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
-import { META_KEYS, NAMESPACE, namespaceBounds } from '../../mvcc';
+import { KeyIndex, META_KEYS, NAMESPACE, namespaceBounds } from '../../mvcc';
 import { SnapshotCheck } from '../../state';
 import { recordKeyOf } from '../../test-support/record-key';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
@@ -95,6 +95,24 @@ t.test('LevelDB is sent at each step of a compaction, which then goes on', async
     await away.state.close();
   }
   await source.state.close();
+});
+
+t.test('a receiver builds one index, from files and from records', async (t) => {
+  const storedIndex = { ...DEFAULT_TUNING.storedIndex, stopBytesMin: Infinity };
+  for (const tuning of [{ storedIndex }, {}, FILES.tuning]) {
+    const { source, away } = await snapshotWorld('one index', 1_500, { tuning });
+    const puts = t.capture(KeyIndex.prototype, 'put', Reflect.get(KeyIndex.prototype, 'put'));
+    await away.install(await source.send(away));
+    const indexes = new Set(puts().map(({ receiver }) => receiver));
+    puts.restore();
+    const { index } = away.state.current;
+    t.ok(indexes.size === 1 && indexes.has(index), 'it serves from the one that its check built');
+    t.strictSame(away.state.current.tableSizes(), source.state.current.tableSizes());
+    for (const member of [source, away]) await member.apply(put('a', 'later'), DELETE_ALL);
+    const restarted = await SnapshotMember.open(away.engines.killed(), { tuning });
+    t.equal(await hashOf(restarted), await hashOf(source));
+    t.equal(restarted.state.current.index.history.length, index.history.length);
+  }
 });
 
 t.test("the receiver keeps no record of the sender's engine", async (t) => {

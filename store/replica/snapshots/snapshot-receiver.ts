@@ -9,7 +9,7 @@ import type { EngineSet, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
 import { importRecords } from '../../legacy';
 import { SCHEMA_VERSION } from '../../mvcc';
-import { decodeFilesHeader, FileImport, type SnapshotHeader } from '../../state';
+import { decodeFilesHeader, FileImport, type OpenedIndex, type SnapshotHeader } from '../../state';
 import type { StoreTuning } from '../../tuning';
 
 /** The engine set to receive into, and the snapshot's header. */
@@ -24,12 +24,18 @@ export interface SnapshotReceiverOptions {
   readonly onFinished: (receiver: SnapshotReceiver) => void;
 }
 
+/** A complete and durable state. */
+export interface ReceivedState {
+  readonly engine: KvEngine;
+  /** The index that its check has built, if any. */
+  readonly built: OpenedIndex | undefined;
+}
+
 /** A state that arrives as records or as files. One call at a time. */
 interface Import {
   readonly header: SnapshotHeader;
   write(piece: Uint8Array): Promise<void>;
-  /** Resolves with the engine, which is complete and durable. */
-  finish(): Promise<KvEngine>;
+  finish(): Promise<ReceivedState>;
   discard(): Promise<void>;
 }
 
@@ -38,21 +44,22 @@ export class SnapshotReceiver implements SnapshotSink {
   readonly #import: Import;
   readonly #onFinished: (receiver: SnapshotReceiver) => void;
   readonly #serial = new Serial();
-  #engine: KvEngine | undefined;
+  /** Only until it is taken or discarded, since its index is large. */
+  #state: ReceivedState | undefined;
   /** Set once: its engine is in use, or gone. */
   #ended: 'taken' | 'discarded' | undefined;
   #discarding: Promise<void> | undefined;
 
   /** Checks the header, and makes room for the state. */
   static async begin(options: SnapshotReceiverOptions): Promise<SnapshotReceiver> {
-    const { engines, clusterId, header, onFinished } = options;
+    const { header, onFinished } = options;
     const files = decodeFilesHeader('a snapshot', header);
     const isOld = files !== undefined && files.schema < SCHEMA_VERSION;
     const refusal = isOld ? 'the files have an older format' : options.filesRefusal;
     if (files && refusal !== undefined) {
       throw storeError('STORE_INVALID', `This member needs the records: ${refusal}`);
     }
-    const begun = files ? FileImport.begin(engines, clusterId, files) : beginRecords(options);
+    const begun = files ? beginFiles(options, files) : beginRecords(options);
     return new SnapshotReceiver(await begun, onFinished);
   }
 
@@ -82,7 +89,7 @@ export class SnapshotReceiver implements SnapshotSink {
     try {
       await this.#serial.run(async () => {
         this.#checkGoingOn();
-        this.#engine = await this.#import.finish();
+        this.#state = await this.#import.finish();
       });
     } catch (error) {
       await this.abort();
@@ -99,17 +106,20 @@ export class SnapshotReceiver implements SnapshotSink {
     return this.#discarding;
   }
 
-  /** The engine belongs to the caller from now on. */
-  take(): KvEngine {
+  /** The state belongs to the caller from now on. */
+  take(): ReceivedState {
+    const state = this.#state;
     assert(this.#ended === undefined, 'a received state is taken once');
-    assert(this.#engine !== undefined, 'a received state is complete when it is taken');
+    assert(state !== undefined, 'a received state is complete when it is taken');
     this.#ended = 'taken';
-    return this.#engine;
+    this.#state = undefined;
+    return state;
   }
 
   async #discard(): Promise<void> {
     // Wait for the write in flight. Its outcome no longer matters.
     await this.#serial.idle().catch(() => undefined);
+    this.#state = undefined;
     await this.#import.discard();
   }
 
@@ -117,6 +127,19 @@ export class SnapshotReceiver implements SnapshotSink {
     if (this.#ended === undefined) return;
     throw storeError('STORE_STOPPED', 'Snapshot transfer aborted: no longer needed');
   }
+}
+
+async function beginFiles(
+  { engines, clusterId, tuning }: SnapshotReceiverOptions,
+  header: FileImport['header'],
+): Promise<Import> {
+  const files = await FileImport.begin(engines, clusterId, header);
+  return {
+    header,
+    write: (piece) => files.write(piece),
+    finish: () => files.finish(tuning),
+    discard: () => files.discard(),
+  };
 }
 
 async function beginRecords(options: SnapshotReceiverOptions): Promise<Import> {
@@ -127,7 +150,7 @@ async function beginRecords(options: SnapshotReceiverOptions): Promise<Import> {
     return {
       header: records.header,
       write: (piece) => records.write(piece),
-      finish: () => records.finish().then(() => engine),
+      finish: () => records.finish().then((built) => ({ engine, built })),
       discard: () => records.idle().then(() => engines.discard(engine)),
     };
   } catch (error) {

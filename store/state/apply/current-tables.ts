@@ -4,15 +4,20 @@ import type { AuthTable } from '../../auth';
 import type { KeyIndex, LeaseRecord, MemberTable, SessionTable } from '../../mvcc';
 import type { StagedState, StateSource } from '../../mvcc';
 import type { OpenedState } from '../open';
+import { authMemoryGrowth, type SizedTables } from '../table-sizes';
 
 /** The state before a batch. */
-export class CurrentTables implements StateSource {
+export class CurrentTables implements StateSource, SizedTables {
   readonly index: KeyIndex;
   readonly leases: Map<string, LeaseRecord>;
   members: MemberTable;
   alarms: Alarms;
   auth: AuthTable;
   readonly sessions: SessionTable;
+  recordBytes: number;
+  authMemoryBytes: number;
+  /** By how much batches have shrunk the records since the state was opened. */
+  removedBytes = 0;
 
   constructor(opened: OpenedState) {
     this.index = opened.index;
@@ -21,6 +26,8 @@ export class CurrentTables implements StateSource {
     this.alarms = opened.alarms;
     this.auth = opened.auth;
     this.sessions = opened.sessions;
+    this.recordBytes = opened.recordBytes;
+    this.authMemoryBytes = opened.authMemoryBytes;
   }
 
   /** Moves on to the state after a batch that was written. */
@@ -29,6 +36,9 @@ export class CurrentTables implements StateSource {
       if (lease === undefined) this.leases.delete(leaseId);
       else this.leases.set(leaseId, lease);
     });
+    this.recordBytes += staged.tableGrowthBytes;
+    this.removedBytes += Math.max(0, -staged.tableGrowthBytes);
+    this.authMemoryBytes += authMemoryGrowth(this.auth, staged.auth);
     this.members = staged.members;
     this.alarms = staged.alarms;
     this.auth = staged.auth;

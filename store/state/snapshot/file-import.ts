@@ -19,7 +19,9 @@ import {
   RecordWriter,
   snapshotMetaKeys,
 } from '../../mvcc';
-import { openState } from '../open';
+import { DEFAULT_TUNING } from '../../tuning';
+import { checkState } from '../open';
+import type { OpenedIndex } from '../open-index';
 import { BulkWriter } from './bulk-writer';
 import { asSnapshotDamage, snapshotDamage, type FilesHeader } from './snapshot-format';
 import { checkOrigin, putOwnRecords } from './state-import';
@@ -60,8 +62,8 @@ export class FileImport {
     }
   }
 
-  /** Resolves with a durable engine that a state can be opened on. */
-  async finish(): Promise<KvEngine> {
+  /** Resolves with a durable engine that a state can be opened on, and with its index. */
+  async finish(tuning = DEFAULT_TUNING): Promise<{ engine: KvEngine; built: OpenedIndex }> {
     if (!this.#parser.isAtEnd) throw snapshotDamage('unexpected end of data');
     const engine = await this.#incoming.open().catch((error: unknown) => {
       throw asSnapshotDamage(error);
@@ -73,14 +75,14 @@ export class FileImport {
       throw snapshotDamage('the applied position does not match the header');
     }
     // This also rejects a state that its member had marked as corrupt.
-    await openState(engine, clusterId, []);
+    const built = await checkState(engine, clusterId, tuning);
     const bulk = new BulkWriter(engine);
     await removeForeignRecords(engine, bulk);
     await bulk.finish((batch) => {
       putOwnRecords(batch, applied);
       putMetaCounter(new RecordWriter(), batch, META_KEYS.unchecked, applied.index);
     });
-    return engine;
+    return { engine, built };
   }
 
   /** Removes all that was received. No other call may be running. */

@@ -19,6 +19,7 @@ import {
   type RecordSink,
 } from '../../mvcc';
 import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
+import type { OpenedIndex } from '../open-index';
 import { BulkWriter } from './bulk-writer';
 import { writeFirstIndex } from './first-index';
 import { SnapshotCheck } from './snapshot-check';
@@ -38,7 +39,6 @@ export interface StateImportOptions {
 export class StateImport {
   /** The decoded header. */
   readonly header: SnapshotHeader;
-  /** Dropped at the end: the memory budget fits the old and the new index, but not a third. */
   #check: SnapshotCheck | undefined;
   readonly #writer: BulkWriter;
   readonly #tuning: StoreTuning;
@@ -70,8 +70,11 @@ export class StateImport {
     return this.#writer.idle();
   }
 
-  /** Runs the final checks and makes the state durable. The engine can then be opened. */
-  async finish(): Promise<void> {
+  /**
+   * Runs the final checks and makes the state durable. The engine can then be opened, with the
+   * index that this returns: the memory budget fits the old and the new one, but not a third.
+   */
+  async finish(): Promise<OpenedIndex> {
     const check = this.#check;
     assert(check !== undefined, 'an import ends once');
     this.#check = undefined;
@@ -79,11 +82,12 @@ export class StateImport {
     const { applied } = this.header;
     const { index, start } = check;
     const position = { ...start, revision: applied.revision };
-    await writeFirstIndex(this.#writer, index as KeyIndex, position, this.#tuning);
+    const built = await writeFirstIndex(this.#writer, index as KeyIndex, position, this.#tuning);
     await this.#writer.finish((batch) => {
       for (const { key, value } of this.#meta.values()) batch.put(key, value);
       putOwnRecords(batch, applied);
     });
+    return built;
   }
 }
 
