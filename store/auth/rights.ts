@@ -27,7 +27,7 @@ interface KnownRights {
 const RIGHTS = new WeakMap<AuthTable, KnownRights>();
 /** The range of each permission, which all its holders share. */
 const RANGES = new WeakMap<RangeOrKey, KeyRange>();
-/** Each holder of a role lists its ranges again, at 8 bytes each. The cache then starts anew. */
+/** Each holder of a role lists its ranges again, at 8 bytes each. The cache then starts again. */
 const KNOWN_RANGES_MAX = 1_000_000;
 
 /**

@@ -32,7 +32,7 @@ export const FILLED = 0.8;
 const AIM = 0.88;
 /** Files that were never below this share of their records are not rewritten for the quota. */
 export const INCOMPRESSIBLE = 0.95;
-/** Nobody can delete sessions, so beyond this share of a tiny quota they must not keep it full. */
+/** No operator can delete sessions, so they count for at most this share of a tiny quota. */
 const SESSIONS_SHARE = 0.25;
 
 /** The records of the live keys, the uncompacted history and the tables, before compression. */

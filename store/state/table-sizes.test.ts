@@ -159,7 +159,7 @@ t.test('what is removed stops counting', async (t) => {
   t.strictSame([bench.store.tableSizes(), bench.store.index.leaseBytes], [before, 0]);
 });
 
-t.test('sessions alone, which nobody can delete, fill no member', async (t) => {
+t.test('sessions alone, which no operator can delete, fill no member', async (t) => {
   const { store } = await Bench.open();
   const { outcomesMax: outcomes } = SESSION_LIMITS;
   const tables = measureTables({

@@ -10,7 +10,7 @@ import type { MemberTable, SessionTable } from '../mvcc';
 /** The sizes of the tables at one moment. */
 export interface TableSizes {
   readonly leases: number;
-  /** Their records, before compression. */
+  /** All records, before compression. */
   readonly recordBytes: number;
   /** The part of `recordBytes` that is for sessions. */
   readonly sessionBytes: number;
@@ -29,10 +29,10 @@ export interface SizedTables {
   readonly authMemoryBytes: number;
 }
 
-/** Its record and its timers. A follower counts those too, since it may lead at any time. */
+/** A lease's record and timers. A follower counts the timers too, since it may lead at any time. */
 const LEASE_BYTES = 160 + 150;
 const SESSION_BYTES = 720;
-/** That of a lease's grant. Others have two thirds of this. */
+/** The outcome of a lease's grant. Others take two thirds of this. */
 const OUTCOME_BYTES = 152;
 const MEMBER_BYTES = 400;
 const ALARM_BYTES = 96;
