@@ -9,7 +9,7 @@ export const WIRE_LIMITS = {
   eventsPartBytes: 512 * 1024,
   /** A frame is sent once it is this large, whatever else the turn may bring. */
   frameBytesSoft: 256 * 1024,
-  /** What a link may hold before watches pause and no further requests are read from it. */
+  /** What a link may hold before no further requests are read from it. */
   linkBufferedBytesMax: 8 * 1024 * 1024,
   /** The client rejects a larger request. The store's own limit is below. */
   requestBytesMax: 12 * 1024 * 1024,
@@ -20,6 +20,12 @@ export const WIRE_LIMITS = {
   /** Watches of one connection. */
   watchesPerConnectionMax: 65_536,
 } as const;
+
+/**
+ * The backlog of a link above which large messages wait. Whatever the link holds delays a renewal or
+ * a pong. Events have more room, so that large results do not pause a watch that keeps up.
+ */
+export const BACKLOG_BYTES_MAX = { responses: 1024 * 1024, events: 2 * 1024 * 1024 } as const;
 
 /** What an event costs beside its bytes: numbers and lengths. */
 const EVENT_OVERHEAD_BYTES = 32;

@@ -191,6 +191,30 @@ t.test('responses wait for a full link, and keep their order', async (t) => {
   t.strictSame(ids(), [0, 1, 2, 3]);
 });
 
+t.test('a small response passes large ones, which wait outside the link', async (t) => {
+  const keyValue = pairOf(new Uint8Array(400_000));
+  const { link, connection } = await connected({
+    get: () => Promise.resolve({ revision: NONE, keyValue }),
+    currentRevision: () => Promise.resolve(NONE),
+  });
+  const send = link.send.bind(link);
+  link.send = (frame) => {
+    link.bufferedBytes += frame.length;
+    return send(frame);
+  };
+  const kinds = () => link.frames.flatMap((it) => readServerFrame(it)).map(({ body }) => body.kind);
+  connection.onFrame(frameOf(GET, 50));
+  await turn();
+  connection.onFrame(frameOf({ kind: 'currentRevision' }));
+  await turn();
+  t.same([kinds(), link.isPaused], [['hello', 'get', 'get', 'get', 'revision'], false]);
+  connection.onDrain();
+  t.same(kinds().slice(5), ['get'], 'one goes even if watches keep the link full');
+  link.bufferedBytes = 0;
+  connection.onDrain();
+  t.equal(kinds().length, 9);
+});
+
 t.test('responses share a frame until the link has handled its input', async (t) => {
   const { link, connection } = await connected({ currentRevision: () => Promise.resolve(NONE) });
   const due: (() => void)[] = [];

@@ -9,7 +9,7 @@ import type { Link } from '../../base/ports/network';
 import type { KeyValue, Revision, WatchBatch, WatchEvent } from '../kv';
 import { readWatch } from '../test-support/watch-reader';
 import { double, tap, World } from '../test-support/wire-world';
-import { WIRE_LIMITS } from './flow-control';
+import { BACKLOG_BYTES_MAX, WIRE_LIMITS } from './flow-control';
 import { KvServer } from './server/kv-server';
 import { readServerFrame } from './codec/server-codec';
 import type { ServedStore } from './server/watch-source';
@@ -189,8 +189,8 @@ t.test('the memory that a replica holds for slow readers is bounded (S38)', asyn
     await world.run(kv.optimisticPut(utf8(`${i}`), value, NONE));
     heldMax = Math.max(heldMax, ...links.map((link) => link.bufferedBytes));
   }
-  const limit = WIRE_LIMITS.linkBufferedBytesMax + 2 * value.length;
-  t.ok(heldMax > WIRE_LIMITS.linkBufferedBytesMax / 2, `${heldMax} bytes: the link was full`);
+  const limit = BACKLOG_BYTES_MAX.events + 2 * value.length;
+  t.ok(heldMax > BACKLOG_BYTES_MAX.events / 2, `${heldMax} bytes: the link was full`);
   t.ok(heldMax < limit, `of ${40 * 100 * value.length} at most ${heldMax} bytes were held`);
   world.network.heal();
   const slow = readWatch(watches[0]!);
@@ -262,9 +262,12 @@ t.test('a large revision waits for its readers part by part (S38)', async (t) =>
     await world.simulator.runFor(20);
     heldMax = Math.max(heldMax, ...links.map((link) => link.bufferedBytes));
   }
-  const { linkBufferedBytesMax, watchWindowBytes, eventsPartBytes } = WIRE_LIMITS;
-  t.ok(heldMax > linkBufferedBytesMax / 2, `${heldMax} bytes: the link was full`);
-  t.ok(heldMax < linkBufferedBytesMax + 2 * eventsPartBytes, `of 20 MB ${heldMax} bytes were held`);
+  const { watchWindowBytes, eventsPartBytes } = WIRE_LIMITS;
+  t.ok(heldMax > BACKLOG_BYTES_MAX.events / 2, `${heldMax} bytes: the link was full`);
+  t.ok(
+    heldMax < BACKLOG_BYTES_MAX.events + 2 * eventsPartBytes,
+    `of 20 MB ${heldMax} bytes were held`,
+  );
   t.ok(
     received > 0 && received < watchWindowBytes + eventsPartBytes,
     `${received} bytes were sent`,

@@ -8,14 +8,11 @@ import { pairBytes, txnAnswerBytes } from '../../answer-size';
 import { SMALL_BYTES, type MemoryShare } from '../../client-memory';
 import { storeError, type StoreError } from '../../errors';
 import { STORE_LIMITS } from '../../limits';
-import { WIRE_LIMITS } from '../flow-control';
+import { BACKLOG_BYTES_MAX, WIRE_LIMITS } from '../flow-control';
 import type { ServerBody } from '../messages';
 
-/**
- * Responses are held above this link backlog. It is well above the level at which watches pause,
- * and leaves room for the largest response below the link's own limit.
- */
-const LINK_BYTES_MAX = 4 * WIRE_LIMITS.linkBufferedBytesMax;
+/** A response of this size passes the held ones. */
+const PASSING_BYTES_MAX = 64 * 1024;
 
 /** A link reports no drain below this backlog, so it is not counted. */
 const IDLE_LINK_BYTES = 64 * 1024;
@@ -68,11 +65,14 @@ export class HeldResponses {
    * Calls `write` once the link has room, and all earlier responses are written: with the response,
    * or with {@link resultDropped}. One that completes a list in parts is never dropped. Nor is one
    * for a client that does not know that error, which would report an applied write as rejected.
+   * A small result does not wait for the earlier ones.
    */
   add(response: Response, knowsDrops: boolean, write: (response: Response) => void): void {
-    const mayDrop = knowsDrops && !('offset' in response && response.offset > 0);
-    const isDropped = mayDrop && this.isFull && bytesOf(response) > SMALL_BYTES;
-    this.#enqueue(isDropped ? resultDropped() : response, write);
+    const followsParts = 'offset' in response && response.offset > 0;
+    const isDropped = knowsDrops && !followsParts && this.isFull && bytesOf(response) > SMALL_BYTES;
+    if (isDropped) this.#enqueue(resultDropped(), write);
+    else if (this.#mustWait && !followsParts && this.#mayPass(response)) write(response);
+    else this.#enqueue(response, write);
   }
 
   /**
@@ -99,18 +99,32 @@ export class HeldResponses {
     };
   }
 
-  /** Writes while the link has at most `linkBytesMax` unsent. */
-  drain(linkBytesMax = LINK_BYTES_MAX): void {
-    while (this.#link.bufferedBytes <= linkBytesMax) {
-      const next = this.#held.shift();
-      if (next === undefined) return;
-      this.#memory.queue(-next.bytes);
-      next.write();
-    }
+  /** One response goes in any case, or watches that keep the link full would starve the others. */
+  onDrain(): void {
+    do this.#writeNext();
+    while (this.#held.length > 0 && this.#link.bufferedBytes <= BACKLOG_BYTES_MAX.responses);
+  }
+
+  /** Ends all requests, once the connection is gone. */
+  close(): void {
+    while (this.#held.length > 0) this.#writeNext();
   }
 
   get #mustWait(): boolean {
-    return this.#held.length > 0 || this.#link.bufferedBytes > LINK_BYTES_MAX;
+    return this.#held.length > 0 || this.#link.bufferedBytes > BACKLOG_BYTES_MAX.responses;
+  }
+
+  /** An error may end a list whose parts are held. */
+  #mayPass(response: Response): boolean {
+    const hasRoom = this.#link.bufferedBytes <= WIRE_LIMITS.linkBufferedBytesMax;
+    return hasRoom && !(response instanceof Error) && bytesOf(response) <= PASSING_BYTES_MAX;
+  }
+
+  #writeNext(): void {
+    const next = this.#held.shift();
+    if (next === undefined) return;
+    this.#memory.queue(-next.bytes);
+    next.write();
   }
 
   #enqueue(response: Response, write: (response: Response) => void): void {

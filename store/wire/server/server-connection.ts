@@ -11,7 +11,7 @@ import type { RequestTrace } from '../../load/request-trace';
 import type { MemberList } from '../../membership';
 import type { WriteAttempt } from '../../write-id';
 import { readClientFrame } from '../codec/client-codec';
-import { WIRE_LIMITS } from '../flow-control';
+import { BACKLOG_BYTES_MAX, WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
 import { callLease } from '../lease-calls';
 import type { ClientMessage, ServerBody } from '../messages';
@@ -108,14 +108,14 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#snapshot.close();
     this.#turns.close();
     this.#split.close();
-    this.#held.drain(Infinity);
+    this.#held.close();
     this.#context.onGone();
   }
 
   onDrain(): void {
     this.#held.countLink();
     this.#split.onDrain();
-    this.#held.drain();
+    this.#held.onDrain();
     this.#steer();
     if (!this.isCongested()) this.#watches.unblock();
   }
@@ -139,8 +139,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   isCongested(): boolean {
-    const bytes = this.#link.bufferedBytes + this.#cork.writer.length;
-    return bytes > WIRE_LIMITS.linkBufferedBytesMax || this.#held.isFull;
+    return this.#holdsMoreThan(BACKLOG_BYTES_MAX.events);
   }
 
   write(id: number, body: ServerBody, trace?: RequestTrace): void {
@@ -332,9 +331,16 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     return { kind: 'members', list, ...(ticket !== undefined && { ticket }) };
   }
 
+  #holdsMoreThan(bytes: number): boolean {
+    const unsentBytes = this.#link.bufferedBytes + this.#cork.writer.length + this.#outbox.bytes;
+    return unsentBytes > bytes || this.#held.isFull;
+  }
+
   /** Applies backpressure: pauses reading while too many requests or bytes are pending. */
   #steer(): void {
-    const isFull = this.#requests >= WIRE_LIMITS.requestsPerConnectionMax || this.isCongested();
+    const { requestsPerConnectionMax, linkBufferedBytesMax } = WIRE_LIMITS;
+    const isFull =
+      this.#requests >= requestsPerConnectionMax || this.#holdsMoreThan(linkBufferedBytesMax);
     if (isFull === this.#isPaused || this.#isClosed) return;
     this.#isPaused = isFull;
     if (isFull) this.#link.pause();

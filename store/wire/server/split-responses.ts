@@ -5,12 +5,10 @@
 import type { Link } from '../../../base/ports/network';
 import type { MemoryShare } from '../../client-memory';
 import type { StoreError } from '../../errors';
+import { BACKLOG_BYTES_MAX } from '../flow-control';
 import type { ServerBody } from '../messages';
-import { PART_BYTES, type ResultPart, type SplitResult } from '../result-parts';
+import type { ResultPart, SplitResult } from '../result-parts';
 import { resultDropped } from './held-responses';
-
-/** Parts wait above this link backlog. */
-const LINK_BYTES_MAX = 2 * PART_BYTES;
 
 /** Where the messages for one request go. */
 export interface SplitOutlet {
@@ -63,7 +61,7 @@ export class SplitResponses {
   }
 
   #fill(): void {
-    while (this.#entries.length > 0 && this.#link.bufferedBytes <= LINK_BYTES_MAX) {
+    while (this.#entries.length > 0 && this.#link.bufferedBytes <= BACKLOG_BYTES_MAX.responses) {
       this.#writeNext();
     }
   }

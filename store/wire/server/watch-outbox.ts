@@ -36,12 +36,17 @@ export class WatchOutbox {
     this.#writer = writer;
   }
 
+  /** About the size of what is collected. */
+  get bytes(): number {
+    return this.#eventsBytes;
+  }
+
   addEvents(watchId: number, part: WatchEvents): void {
     if (this.#progress.size > 0) this.flush();
     let group = this.#events.get(part.events);
     // A watch that started in the middle of a list already has a later list with the remainder.
     const isLate = group !== undefined && group.place < (this.#places.get(watchId) ?? 0);
-    // What is only collected does not count as written, so it must stay small (S38).
+    // What is only collected cannot leave yet, so it must stay small (S38).
     const isFull = group === undefined && this.#eventsBytes > WIRE_LIMITS.frameBytesSoft;
     if (isLate || isFull) this.flush();
     if (group === undefined || isLate) {
