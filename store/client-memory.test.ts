@@ -60,6 +60,18 @@ t.test('stalled connections are closed, the largest first, and only to make room
   t.same(await closedSoFar(), ['dripping', 'stalled']);
 });
 
+t.test('a connection that reads a large backlog at 4 kB/s has not stalled', async (t) => {
+  const { clock, open, closedSoFar } = budgetOf(64);
+  const slow = open('slow', 58);
+  const asking = open('asking');
+  for (let i = 0; i < 10; i++) {
+    slow.sent(4 * STALL_CHECK_MS);
+    clock.advance(STALL_CHECK_MS);
+    t.notOk(asking.makeRoom(10 * MIB));
+  }
+  t.same(await closedSoFar(), []);
+});
+
 t.test('the time in which the member itself stood still makes no connection stalled', async (t) => {
   const { clock, open, closedSoFar } = budgetOf(64);
   open('unserved', 58);
@@ -82,10 +94,9 @@ t.test('responses that cannot be rejected do not grow without bound', async (t) 
 
 function windowOf() {
   const clock = new ManualClock();
-  const state = { isFull: false, isPaused: false, sentBytes: 0, resets: 0 };
+  const state = { isFull: false, isPaused: false, isLinkSlow: false, resets: 0 };
   const window = new StreamWindow(state, {
     clock,
-    sentBytes: () => state.sentBytes,
     ping: (run) => {
       if (!state.isPaused) run();
     },
@@ -96,7 +107,8 @@ function windowOf() {
       state.resets += 1;
       outflow.close();
     };
-    const outflow = window.open({ onRoom: () => (seen.rooms += 1), reset });
+    const awaitsReader = (): boolean => !state.isLinkSlow;
+    const outflow = window.open({ onRoom: () => (seen.rooms += 1), awaitsReader, reset });
     const send = (bytes: number): boolean => {
       const isAdmitted = outflow.admits(bytes);
       if (isAdmitted) outflow.queue(bytes);
@@ -142,34 +154,54 @@ t.test('unread streams share one window, and leave room for those that are read'
   t.end();
 });
 
-t.test('streams are reset only if they are unread while others wait', (t) => {
-  const { roundMs, busyRounds, quietBytes } = WINDOW_LIMITS;
-  const resetsAfter = (rounds: number, streams: number, { isPaused = false, sent = 0 } = {}) => {
-    const { clock, state, openUnread } = windowOf();
-    state.isPaused = isPaused;
-    openUnread(streams);
+t.test('streams are reset only if they are unread while others wait for memory', (t) => {
+  const { roundMs, resetRounds } = WINDOW_LIMITS;
+  const resetsAfter = (rounds: number, streams: number, changed = {}) => {
+    const { clock, state, open, openUnread } = windowOf();
+    openUnread(6);
+    Object.assign(state, { isFull: true }, changed);
+    const waiting = Array.from({ length: streams - 6 }, open);
     for (let i = 0; i < rounds; i++) {
-      state.sentBytes += sent;
+      for (const { send } of waiting) send(MIB);
       clock.advance(roundMs);
     }
     return state.resets;
   };
-  t.equal(resetsAfter(2, 7), 6);
+  t.same([resetsAfter(resetRounds - 1, 7), resetsAfter(resetRounds, 7)], [0, 6]);
   t.equal(resetsAfter(100, 6), 0, 'no stream waits');
+  t.equal(resetsAfter(100, 50, { isFull: false }), 0, 'there is memory for all');
   t.equal(resetsAfter(100, 7, { isPaused: true }), 0, 'the whole client is paused');
-  t.equal(resetsAfter(busyRounds - 1, 7, { sent: quietBytes }), 0, 'the link may be slow');
-  t.equal(resetsAfter(busyRounds, 7, { sent: quietBytes }), 2);
+  t.equal(resetsAfter(100, 7, { isLinkSlow: true }), 0, 'the link is slow');
   t.end();
 });
 
-t.test('one round in which either process stood still resets no stream', (t) => {
-  const { clock, state, openUnread } = windowOf();
-  openUnread(7);
-  for (const sentBytes of [0, MIB, 0, MIB]) {
-    state.sentBytes += sentBytes;
-    clock.advance(WINDOW_LIMITS.roundMs);
+t.test('a reader that takes a piece every 14 s keeps its stream, even without memory', (t) => {
+  const { clock, state, open } = windowOf();
+  const slow = open();
+  slow.send(MIB);
+  state.isFull = true;
+  t.notOk(open().send(100));
+  for (let i = 0; i < 10; i++) {
+    clock.advance(14 * WINDOW_LIMITS.roundMs);
+    slow.outflow.sent();
   }
   t.equal(state.resets, 0);
+  t.end();
+});
+
+t.test('unread streams give up the window, and get nothing more until they are read', (t) => {
+  const { clock, window, open } = windowOf();
+  const unread = Array.from({ length: 6 }, open);
+  for (const { send } of unread) send(MIB);
+  const late = open();
+  t.notOk(late.send(MIB));
+  clock.advance(WINDOW_LIMITS.roundMs);
+  t.equal(late.rooms, 0);
+  clock.advance(WINDOW_LIMITS.roundMs);
+  t.same([late.rooms, late.send(MIB), unread[0]!.send(100)], [1, true, false]);
+  for (const { outflow } of unread) outflow.queue(-MIB);
+  for (const { send } of [...unread, ...unread]) send(MIB);
+  t.equal(window.bytes, 7 * MIB, 'then they count again');
   t.end();
 });
 
@@ -177,7 +209,7 @@ t.test('streams that are read do not keep a new one out', (t) => {
   const { clock, state, open } = windowOf();
   const streams = Array.from({ length: 7 }, open);
   for (const each of streams) each.send(MIB);
-  for (const { outflow } of streams.slice(0, 6)) for (const it of [1, -1]) outflow.queue(it);
+  for (const { outflow } of streams.slice(0, 6)) outflow.sent();
   clock.advance(WINDOW_LIMITS.roundMs);
   t.same([state.resets, streams[6]!.rooms, streams[6]!.send(MIB)], [0, 1, true]);
   t.end();

@@ -24,10 +24,13 @@ const PARTS = {
 /** A message of this size may pass the share. The limit on a connection's requests bounds those. */
 export const SMALL_BYTES = 4 * 1024;
 
-/** A connection is stalled if it moves less than this part of what it holds in one interval. */
-const PROGRESS_MIN = 1 / 16;
-/** How often progress is judged, while more than the reserve is held. */
-export const STALL_CHECK_MS = 1_000;
+/** A connection is stalled if it moves less than this between two checks. */
+const PROGRESS_BYTES_MIN = 16 * 1024;
+/**
+ * How often progress is judged, while more than the reserve is held. It shows only when a write
+ * completes, and a write of a megabyte takes this long at 200 kB/s.
+ */
+export const STALL_CHECK_MS = 5_000;
 /** A check that is later than this judges no one: the member itself has sent nothing meanwhile. */
 const LATE_CHECK_MS = 250;
 /** Closing a connection that holds less would gain nothing. */
@@ -65,6 +68,8 @@ export interface MemoryShare {
   hold(bytes: number): void;
   /** Like {@link hold}, for bytes that wait for the client. Their release shows that it reads. */
   queue(bytes: number): void;
+  /** Shows that the client reads, although the rest of the response still holds these bytes. */
+  sent(bytes: number): void;
   close(): void;
 }
 
@@ -127,6 +132,7 @@ export class ClientMemory {
         if (bytes < 0) account.movedBytes -= bytes;
         this.#count(account, bytes);
       },
+      sent: (bytes) => (account.movedBytes += bytes),
       close: () => this.#close(account),
     };
   }
@@ -201,7 +207,7 @@ export class ClientMemory {
 }
 
 function isStalled({ bytes, checkedBytes, movedBytes }: Account): boolean {
-  return bytes >= STALLED_BYTES_MIN && movedBytes < checkedBytes * PROGRESS_MIN;
+  return Math.min(bytes, checkedBytes) >= STALLED_BYTES_MIN && movedBytes < PROGRESS_BYTES_MIN;
 }
 
 function nothing(): void {

@@ -60,14 +60,14 @@ export async function startServer(
   t: { teardown(fn: () => unknown): void },
   handle: ApiHandler,
   limits: Partial<ApiServerLimits> = {},
-  options: Pick<ApiHttpServerOptions, 'connections'> = {},
+  options: Partial<Pick<ApiHttpServerOptions, 'connections' | 'clock'>> = {},
 ): Promise<StartedServer> {
   const pki = await testPki();
   const server = new ApiHttpServer({
+    clock: new RealClock(),
     ...options,
     handle,
     acceptWebSocket,
-    clock: new RealClock(),
     logger: nullLogger,
     limits: { ...DEFAULT_API_SERVER_LIMITS, shutdownGraceMs: 200, ...limits },
     certificate: pki.serving.certificate,

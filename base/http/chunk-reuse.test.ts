@@ -5,7 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
 import { CHUNK_BYTES, FREE_CHUNKS_MAX, reuseChunk, takeChunk } from '../encoding/chunk-pool';
 import { RealClock } from '../node';
-import { Http2Connection } from '.';
+import { Http2Connection, wrapSocket } from '.';
 
 const take = (count: number): Uint8Array[] => Array.from({ length: count }, takeChunk);
 
@@ -15,7 +15,7 @@ async function request(t: Test, chunks: readonly Uint8Array[]) {
   const closed = new Promise<void>((resolve) => (onClose = resolve));
   const ignore = (): void => undefined;
   const server = createServer((socket) => {
-    new Http2Connection(socket, {
+    new Http2Connection(wrapSocket(socket), {
       clock: new RealClock(),
       onClose: ignore,
       onQueued: ignore,

@@ -14,22 +14,19 @@ import {
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2';
-import type { Duplex } from 'node:stream';
-import { assert } from '../assert';
 import { TokenBucket } from '../async/token-bucket';
 import type { Cancel, Clock } from '../ports/clock';
 import { containWith } from './contain-faults';
 import { HEADER_BYTES_MAX, headerListBytes, requestHeaders, type Http2Headers } from './headers';
+import { SendTurns } from './send-turns';
 import { RESET_RATE, sessionOptions, SETTINGS_RATE, type SessionLimits } from './session-limits';
 import { Http2Stream, type StreamOptions, type StreamReader } from './stream';
-import { SocketRelay } from './wrap-socket';
+import type { SocketRelay } from './wrap-socket';
 
 export interface Http2ConnectionOptions extends SessionLimits {
   readonly clock: Clock;
   /** Closes the connection after this long without a request. Default: never. */
   readonly idleMs?: number;
-  /** How much of a response is written at a time. Each write takes turns of the event loop. */
-  readonly batchBytes?: number;
   /** Returns the separator for repeated values of a header. Default `, `. */
   readonly separator?: (name: string) => string;
   /** Called for each request; returns its reader. */
@@ -40,6 +37,8 @@ export interface Http2ConnectionOptions extends SessionLimits {
   ) => StreamReader;
   /** Reports a change in the bytes queued for the client. */
   readonly onQueued: (bytes: number) => void;
+  /** Reports bytes that the client has taken. A chunk stays queued until its last one. */
+  readonly onSent?: (bytes: number) => void;
   readonly onClose: () => void;
 }
 
@@ -61,7 +60,7 @@ const LINGER_MS = 1_000;
 const ignore = (): void => undefined;
 
 export class Http2Connection {
-  readonly #socket: Duplex;
+  readonly #socket: SocketRelay;
   readonly #options: Http2ConnectionOptions;
   readonly #streamOptions: StreamOptions;
   readonly #session: ServerHttp2Session;
@@ -73,19 +72,25 @@ export class Http2Connection {
   #lastActiveMs: number;
   #cancelTimer: Cancel = ignore;
 
-  constructor(socket: Duplex, options: Http2ConnectionOptions) {
+  constructor(socket: SocketRelay, options: Http2ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
-    const onTrailersDue = socket instanceof SocketRelay ? () => socket.expectTrailers() : ignore;
-    const { clock, batchBytes, onQueued } = options;
-    this.#streamOptions = { clock, batchBytes, onQueued, onTrailersDue };
+    const turns = new SendTurns({
+      roomBytes: () => (socket.isBackedUp ? 0 : (session.state.remoteWindowSize ?? 0)),
+      writtenBytes: () => socket.writtenBytes,
+    });
+    socket.onActivity = () => turns.wake();
+    const { clock, onQueued, onSent } = options;
+    const onTrailersDue = (): void => socket.expectTrailers();
+    this.#streamOptions = { clock, turns, onQueued, onSent, onTrailersDue };
     this.#resets = new TokenBucket(options.clock, RESET_RATE);
     this.#lastActiveMs = options.clock.monotonicMs();
     const session = containWith(performServerHandshake(socket, sessionOptions(options)), socket);
     this.#session = session;
     // After its own `close`, which a client's GOAWAY also calls, Node resets new streams at once.
     this.#closeSession = session.close.bind(session);
-    session.close = () => this.close();
+    // Requests that arrived before that GOAWAY are handed over in ticks, which must come first.
+    session.close = () => process.nextTick(() => this.close());
     session.setLocalWindowSize(WINDOW_BYTES);
     // Protocol and network errors concern the client only; 'close' follows.
     session.on('error', ignore);
@@ -107,10 +112,9 @@ export class Http2Connection {
 
   /**
    * Lets the client send many large requests at once. The connection may then hold 5 MiB more until
-   * it closes, so the caller bounds the number of such connections. It needs a wrapped socket.
+   * it closes, so the caller bounds the number of such connections.
    */
   widen(): void {
-    assert(this.#socket instanceof SocketRelay, 'only a relay can read ahead');
     if (this.#session.destroyed) return;
     this.#socket.readAhead(READ_AHEAD_BYTES);
     this.#session.setLocalWindowSize(WIDE_WINDOW_BYTES);

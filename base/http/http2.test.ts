@@ -17,7 +17,13 @@ import {
 } from '../test-support/http2-frames';
 import { requestHeaders } from './headers';
 import { SendQueue } from './send-queue';
-import { Http2Connection, StreamDuplex, withMaskedAuthority, type Http2Headers } from '.';
+import {
+  Http2Connection,
+  StreamDuplex,
+  withMaskedAuthority,
+  wrapSocket,
+  type Http2Headers,
+} from '.';
 
 /** Sends each body back, and its headers as the body where there is none. */
 async function startEcho(t: Test, { isMasked = false } = {}): Promise<number> {
@@ -25,7 +31,8 @@ async function startEcho(t: Test, { isMasked = false } = {}): Promise<number> {
   let queuedBytes = 0;
   const server = createServer((socket) => {
     sockets.add(socket);
-    const connection = new Http2Connection(isMasked ? withMaskedAuthority(socket) : socket, {
+    const relay = isMasked ? withMaskedAuthority(socket) : wrapSocket(socket);
+    const connection = new Http2Connection(relay, {
       clock: new RealClock(),
       onClose: () => sockets.delete(socket),
       onQueued: (bytes) => (queuedBytes += bytes),
@@ -362,9 +369,9 @@ t.test('a chunk that is queued many times counts once', (t) => {
   const chunks = Array.from({ length: 3_000 }, (_, i) => [Buffer.from(`${i}`), shared]).flat();
   for (const chunk of chunks) queue.push(chunk);
   t.ok(queue.heldBytes < 600_000, `of 300 MB: ${queue.heldBytes}`);
-  t.equal(queue.peek(150_000).length, 4, 'a batch counts it each time');
+  t.equal(queue.peek(150_000).chunks.length, 4, 'a batch counts it each time');
   const isInOrder = chunks.every((chunk) => {
-    const [first] = queue.peek(1);
+    const [first] = queue.peek(chunk.length).chunks;
     queue.shift();
     return first === chunk;
   });

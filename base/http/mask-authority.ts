@@ -10,7 +10,7 @@
 import type { Duplex } from 'node:stream';
 import { FRAME_HEAD_BYTES, HEADERS_FRAME, PREFACE_BYTES } from './frames';
 import type { ReadGate } from './read-pacer';
-import { wrapSocket } from './wrap-socket';
+import { wrapSocket, type SocketRelay } from './wrap-socket';
 
 const PAYLOAD_BYTES_MAX = 16_384;
 /** The PADDED and PRIORITY flags of a HEADERS frame. Go sets neither. */
@@ -24,7 +24,7 @@ const MASK = Buffer.from('\x01-');
 const NO_BYTES = Buffer.alloc(0);
 
 /** Wraps a client's socket, for a server that does not use `:authority`. */
-export function withMaskedAuthority(socket: Duplex, gate?: ReadGate): Duplex {
+export function withMaskedAuthority(socket: Duplex, gate?: ReadGate): SocketRelay {
   const masker = new AuthorityMasker();
   return wrapSocket(socket, { transform: (chunk) => masker.push(chunk), gate });
 }

@@ -9,6 +9,7 @@ import { Duplex, Readable } from 'node:stream';
 import { reuseChunk } from '../encoding/chunk-pool';
 import type { Clock } from '../ports/clock';
 import { SendQueue } from './send-queue';
+import type { Sender, SendTurns } from './send-turns';
 
 /** The consumer of a request. */
 export interface StreamReader {
@@ -24,9 +25,9 @@ export interface StreamReader {
 
 export interface StreamOptions {
   readonly clock: Clock;
-  /** Default {@link BATCH_BYTES}. */
-  readonly batchBytes?: number | undefined;
+  readonly turns: SendTurns;
   readonly onQueued: (bytes: number) => void;
+  readonly onSent: ((bytes: number) => void) | undefined;
   /** The last data of a response is being written, and trailers follow. */
   readonly onTrailersDue: () => void;
 }
@@ -39,8 +40,6 @@ const RESET_CODES = {
 
 /** Body bytes delivered without a call of `grant`. */
 const READ_AHEAD_BYTES = 64 * 1024;
-/** Handed to Node at a time: it copies a shared chunk for each time that it is written. */
-const BATCH_BYTES = 256 * 1024;
 /** A batch of more chunks, such as watch events, is cheaper to copy than to write one by one. */
 const SEPARATE_CHUNKS_MAX = 32;
 /**
@@ -53,9 +52,11 @@ const WITH_TRAILERS = { waitForTrailers: true, sendDate: false, endStream: false
 const WITHOUT_TRAILERS = { waitForTrailers: false, sendDate: true, endStream: false };
 
 /** The server's side of a stream. */
-export class Http2Stream {
+export class Http2Stream implements Sender {
   /** Told of each change in {@link queuedBytes}, as the connection is. */
   onQueued: ((bytes: number) => void) | undefined;
+  /** Told whenever the client has taken a part of the response. */
+  onSent: (() => void) | undefined;
   readonly #native: ServerHttp2Stream;
   readonly #options: StreamOptions;
   readonly #queue = new SendQueue();
@@ -78,6 +79,11 @@ export class Http2Stream {
   /** Memory held by response data that the client has not yet taken. */
   get queuedBytes(): number {
     return this.#queue.heldBytes + this.#joinedBytes;
+  }
+
+  /** Whether data waits for the window of this very stream, and not for the connection. */
+  get awaitsReader(): boolean {
+    return this.#options.turns.awaitsReader(this);
   }
 
   /** Whether the reader's `onClose` has been called. */
@@ -168,12 +174,31 @@ export class Http2Stream {
   release(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#options.turns.leave(this);
     this.#queue.clear();
     this.#joinedBytes = 0;
     this.#report();
     const reader = this.#reader;
     this.#reader = undefined;
     reader?.onClose();
+  }
+
+  /** Writes the front of the queue. Only the connection's turns call it. */
+  send(bytesMax: number): number {
+    if (!this.#canSend) return 0;
+    const native = this.#native;
+    const { chunks, bytes, isAll } = this.#queue.peek(bytesMax);
+    if (chunks.length > 1) {
+      native.cork();
+      for (const chunk of this.#joined(chunks.slice(0, -1))) native.write(chunk);
+    }
+    native.write(chunks.at(-1), (error) => this.#afterWrite(bytes, error));
+    if (this.#isEnding && isAll) {
+      if (this.#trailers !== undefined) this.#options.onTrailersDue();
+      else if (!native.endAfterHeaders) native.destroy = destroyAfterWrite;
+      native.end();
+    } else native.uncork();
+    return bytes;
   }
 
   get #canSend(): boolean {
@@ -209,33 +234,25 @@ export class Http2Stream {
   }
 
   #flush(): void {
-    const native = this.#native;
     if (!this.#canSend) return;
     this.#isWriting = this.#queue.length > 0;
-    if (!this.#isWriting) {
-      if (this.#isEnding) this.#finish();
-      else this.#reader?.onDrain();
-      return;
+    if (this.#isWriting) this.#options.turns.ask(this);
+    else if (this.#isEnding) this.#finish();
+    else this.#reader?.onDrain();
+  }
+
+  #afterWrite(bytes: number, error: Error | null | undefined): void {
+    // After a failure or a reset, the socket may still be reading the chunks.
+    const isSent = !error && !this.#native.destroyed;
+    this.#queue.advance(bytes, isSent ? reuseChunk : undefined);
+    this.#joinedBytes = 0;
+    this.#options.turns.sent(this);
+    if (isSent) {
+      this.#options.onSent?.(bytes);
+      this.onSent?.();
     }
-    const chunks = this.#queue.peek(this.#options.batchBytes ?? BATCH_BYTES);
-    const count = chunks.length;
-    if (count > 1) {
-      native.cork();
-      for (const chunk of this.#joined(chunks.slice(0, -1))) native.write(chunk);
-    }
-    native.write(chunks[count - 1], (error) => {
-      // After a failure or a reset, the socket may still be reading the chunks.
-      if (!error && !native.destroyed) chunks.forEach(reuseChunk);
-      this.#joinedBytes = 0;
-      for (let i = 0; i < count; i++) this.#queue.shift();
-      this.#report();
-      this.#flush();
-    });
-    if (this.#isEnding && count === this.#queue.length) {
-      if (this.#trailers !== undefined) this.#options.onTrailersDue();
-      else if (!native.endAfterHeaders) native.destroy = destroyAfterWrite;
-      native.end();
-    } else native.uncork();
+    this.#report();
+    this.#flush();
   }
 
   /** Joins many chunks into one. Not for the last chunk of a batch, which may be of any size. */

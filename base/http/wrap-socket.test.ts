@@ -77,6 +77,16 @@ t.test('a held write leaves even if no trailers follow', async (t) => {
   }
 });
 
+t.test("grpc-go's bandwidth probe of a large response is acknowledged at once", (t) => {
+  const probe = frame(FRAME.ping, 1, 0, '02041010090e0707');
+  const writes: string[] = [];
+  const relay = new SocketRelay(recordingSocket().on('written', (it: string) => writes.push(it)));
+  for (const chunk of [Buffer.alloc(32 * 1024), probe, probe]) relay.write(chunk);
+  t.same(writes.slice(1), [String(probe)], 'and the next one waits');
+  relay.destroy();
+  t.end();
+});
+
 t.test("one acknowledgement of grpc-go's bandwidth probe waits, and nothing else", async (t) => {
   const probe = frame(FRAME.ping, 1, 0, '02041010090e0707');
   const keepalive = frame(FRAME.ping, 1, 0, '00'.repeat(8));

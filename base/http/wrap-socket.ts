@@ -27,6 +27,11 @@ const HOLD_TURNS_MAX = 5;
  */
 const PROBE_ACK = Buffer.from('00000806010000000002041010090e0707', 'hex');
 const PROBE_DELAY_MS = 20;
+/**
+ * After so much data, a probe is answered at once. A late answer would make grpc-go widen its
+ * windows on a slow link, and a small response would wait behind all that they admit.
+ */
+const PROBED_BYTES_MIN = 32 * 1024;
 /** A chunk that is read ahead counts as at least this, for the memory that its buffer takes. */
 const CHUNK_BYTES_MIN = 1024;
 
@@ -47,6 +52,10 @@ export interface RelayOptions {
  * those of `Duplex`: Node writes each part of a frame by itself, and pauses for every write.
  */
 export class SocketRelay extends Duplex {
+  /** Called when Node has read, or has finished a write. Either may let it send more. */
+  onActivity: (() => void) | undefined;
+  /** All that Node has written so far. */
+  writtenBytes = 0;
   readonly #socket: Duplex;
   #isPaused = true;
   #awaitsTurn = false;
@@ -62,6 +71,8 @@ export class SocketRelay extends Duplex {
   #readAheadBytesMax = 0;
   #holdTimer: NodeJS.Immediate | undefined;
   #probeTimer: NodeJS.Timeout | undefined;
+  /** {@link writtenBytes} at the last probe. */
+  #probedAt = 0;
 
   constructor(socket: Duplex, { transform, gate, requestsPerTurnMax }: RelayOptions = {}) {
     super();
@@ -88,9 +99,18 @@ export class SocketRelay extends Duplex {
       const end = bursts?.pauseIn(chunk);
       const passed = end === undefined ? chunk : this.#postponeFrom(end, chunk);
       this.emit('data', transform?.(passed) ?? passed);
+      this.onActivity?.();
     });
-    socket.on('drain', () => this.#acknowledge());
+    socket.on('drain', () => {
+      this.#acknowledge();
+      this.onActivity?.();
+    });
     for (const event of ['end', 'error', 'close']) socket.on(event, () => this.destroy());
+  }
+
+  /** Whether the socket has more than it can send at once. */
+  get isBackedUp(): boolean {
+    return this.#socket.writableNeedDrain;
   }
 
   /** Holds the next write, if it is small, until the one after it. */
@@ -115,6 +135,7 @@ export class SocketRelay extends Duplex {
     for (const chunk of this.#readAhead.splice(0).reverse()) this.#socket.unshift(chunk);
     this.#readAheadBytes = 0;
     this.#socket.resume();
+    this.onActivity?.();
     return this;
   }
 
@@ -127,6 +148,7 @@ export class SocketRelay extends Duplex {
     if (callback !== undefined) this.#callbacks.push(callback);
     this.#chunks.push(chunk);
     this.#bytes += chunk.length;
+    this.writtenBytes += chunk.length;
     if (!this.#isCorked) this.uncork();
     return true;
   }
@@ -134,7 +156,7 @@ export class SocketRelay extends Duplex {
   override uncork(): void {
     this.#isCorked = false;
     const mayHold = this.#holdTimer === undefined && this.#bytes < SMALL_WRITE_BYTES;
-    if (this.#isProbeAck()) this.#delayProbeAck();
+    if (this.#isProbeAck()) this.#sendProbeAck();
     else if (this.#expectsTrailers && mayHold) this.#sendAfter(HOLD_TURNS_MAX);
     else this.#send();
     this.#expectsTrailers = false;
@@ -175,7 +197,13 @@ export class SocketRelay extends Duplex {
     return this.#chunks[0]?.equals(PROBE_ACK) === true;
   }
 
-  #delayProbeAck(): void {
+  #sendProbeAck(): void {
+    const probedBytes = this.writtenBytes - this.#probedAt;
+    this.#probedAt = this.writtenBytes;
+    if (probedBytes >= PROBED_BYTES_MIN) {
+      this.#send();
+      return;
+    }
     this.#take();
     this.#probeTimer = setTimeout(() => {
       this.#probeTimer = undefined;
@@ -210,6 +238,6 @@ export class SocketRelay extends Duplex {
 }
 
 /** Wraps `socket` in a {@link SocketRelay}. */
-export function wrapSocket(socket: Duplex, options?: RelayOptions): Duplex {
+export function wrapSocket(socket: Duplex, options?: RelayOptions): SocketRelay {
   return containWith(new SocketRelay(socket, options), socket);
 }

@@ -192,15 +192,21 @@ export class Http2Exchange implements StreamReader {
 
   /**
    * Resolves when the client has read the queued data or the stream has closed. Resets the stream
-   * if that takes longer than the request timeout, so that unread data does not stay in memory
-   * (K20).
+   * if the client takes nothing for the request timeout, so that unread data does not stay in
+   * memory (K20). On a slow link that many streams share, reading all of it may take far longer.
    */
   #allTaken(): Promise<void> {
     if (this.#isOver()) return Promise.resolve();
     const { unread } = this.#options;
-    const due = unread.begin(() => this.#stream.reset('cancel'));
+    const reset = (): void => this.#stream.reset('cancel');
+    let due = unread.begin(reset);
+    this.#stream.onSent = () => {
+      unread.end(due);
+      due = unread.begin(reset);
+    };
     return new Promise((resolve) => {
       this.#taken = () => {
+        this.#stream.onSent = undefined;
         unread.end(due);
         resolve();
       };

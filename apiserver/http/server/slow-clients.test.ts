@@ -13,6 +13,8 @@ import {
   PREFACE,
   requestFields,
 } from '../../../base/test-support/http2-frames';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import { SlowLink } from '../../../base/test-support/slow-link';
 import { echo, startServer, Stream } from '../../test-support/test-server';
 import { open1, open2, session2, textOf, type Target } from '../../test-support/tls-client';
 
@@ -193,6 +195,38 @@ t.test('HTTP/2: a burst of requests cannot hold more than the bound (K20)', asyn
     }
     session.destroy();
   }
+});
+
+t.test('HTTP/2: on a slow link, a small response passes large ones', async (t) => {
+  const target = await startServer(t, ({ path }) =>
+    Promise.resolve({ status: 200, headers: {}, body: Buffer.alloc(Number(path.slice(1))) }),
+  );
+  const link = new SlowLink();
+  const session = await session2({ ...target, port: await link.listen(t, target.port) });
+  t.teardown(() => destroyLater(session));
+  for (let i = 0; i < 3; i++) (await open2(session, '/5000000')).stream.resume();
+  await link.reached(500_000);
+  const bytes = await link.bytesDuring(async () => textOf((await open2(session, '/10')).stream));
+  t.ok(bytes < 1_000_000, `it came after ${bytes} bytes`);
+});
+
+t.test('HTTP/2: a response is reset only once its client stops reading (K20)', async (t) => {
+  const clock = new ManualClock();
+  const body = Buffer.alloc(4_000_000);
+  const handle = () => Promise.resolve({ status: 200, headers: {}, body });
+  const target = await startServer(t, handle, {}, { clock });
+  const session = await session2(target);
+  t.teardown(() => destroyLater(session));
+  const unread = await open2(session, '/');
+  const reset = once(unread.stream, 'error');
+  let bytes = 0;
+  for await (const chunk of (await open2(session, '/')).stream as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    // 20 kB/s.
+    clock.advance(Math.ceil(chunk.length / 20));
+  }
+  t.equal(bytes, body.length);
+  t.match(await reset, [{ message: /INTERNAL_ERROR/ }]);
 });
 
 t.test('HTTP/1.1: a body may arrive before the previous response is flushed', async (t) => {

@@ -4,7 +4,10 @@
  * requests and watches for minutes.
  */
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { RequestBody } from '../../http/request-body';
+import { SendTurns } from '../../http/send-turns';
 import type {
   Http2Answer,
   Http2Client,
@@ -28,6 +31,8 @@ const PING_INTERVAL_MS = 5_500;
 const PING_TIMEOUT_MS = 3_000;
 /** The receive window. The default of 64 KiB would cost a round trip per 64 KiB. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
+/** Node.js has no event for a window that opens. */
+const WINDOW_POLL_MS = 1;
 
 /** A client whose certificates can change. */
 interface RenewableClient extends Http2Client {
@@ -58,7 +63,7 @@ export function http2Client(tls: () => Http2ClientTls): RenewableClient {
           const handler = { onStale: () => void setImmediate(onGone) };
           if (socket instanceof TLSSocket) dialled.add({ link, handler, identity }, socket);
           session.setLocalWindowSize(WINDOW_BYTES);
-          resolve(new NodeHttp2Connection(session, onGone));
+          resolve(new NodeHttp2Connection(session, socket, onGone));
         });
         session.once('error', reject);
         session.once('close', () => {
@@ -73,11 +78,18 @@ export function http2Client(tls: () => Http2ClientTls): RenewableClient {
 
 class NodeHttp2Connection implements Http2Connection {
   readonly #session: ClientHttp2Session;
+  readonly #socket: Socket;
+  readonly #turns = new SendTurns({
+    roomBytes: () => this.#checkWindow(),
+    writtenBytes: () => this.#socket.bytesWritten,
+  });
+  #windowTimer: NodeJS.Timeout | undefined;
   #requests = 0;
   #reason = 'the connection was lost';
 
-  constructor(session: ClientHttp2Session, onGone: () => void) {
+  constructor(session: ClientHttp2Session, socket: Socket, onGone: () => void) {
     this.#session = session;
+    this.#socket = socket;
     const pinger = setInterval(() => this.#checkLife(), PING_INTERVAL_MS);
     pinger.unref();
     session.on('error', (error: Error) => {
@@ -115,19 +127,31 @@ class NodeHttp2Connection implements Http2Connection {
       const isRefused = rstCode === constants.NGHTTP2_REFUSED_STREAM;
       answer.onEnd({ kind: 'broken', isRefused, reason: reason || this.#reason });
     });
-    return requestOn(stream);
+    return requestOn(stream, this.#turns);
   }
 
   close(): void {
     this.#session.close();
   }
 
+  /** Returns the connection's send window. If that is shut, the turns are woken later. */
+  #checkWindow(): number {
+    if (this.#session.destroyed) return 0;
+    const { remoteWindowSize = 0 } = this.#session.state;
+    if (remoteWindowSize > 0) return remoteWindowSize;
+    clearTimeout(this.#windowTimer);
+    this.#windowTimer = setTimeout(() => this.#turns.wake(), WINDOW_POLL_MS);
+    return 0;
+  }
+
   #checkLife(): void {
     const session = this.#session;
     if (this.#requests === 0 || session.destroyed) return;
     let isAlive = false;
+    const bytesBefore = this.#socket.bytesRead;
     const judge = (): void => {
-      if (!isAlive)
+      // On a slow link, the ping or its acknowledgement waits behind data.
+      if (!isAlive && this.#socket.bytesRead === bytesBefore)
         session.destroy(new Error(`keepalive ping timed out after ${PING_TIMEOUT_MS} ms`));
     };
     // After a stall of this process the ack may be waiting unread, so poll for I/O first.
@@ -142,10 +166,11 @@ class NodeHttp2Connection implements Http2Connection {
   }
 }
 
-function requestOn(stream: ClientHttp2Stream): Http2Request {
+function requestOn(stream: ClientHttp2Stream, turns: SendTurns): Http2Request {
+  const body = new RequestBody(stream, turns);
   return {
-    write: (piece) => void stream.write(piece),
-    finish: () => void stream.end(),
+    write: (piece) => body.write(piece),
+    finish: () => body.end(),
     // Never inside nghttp2's callbacks: see `http/connection.ts`.
     cancel: () => void setImmediate(() => stream.close(constants.NGHTTP2_CANCEL)),
   };

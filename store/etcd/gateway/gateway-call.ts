@@ -138,9 +138,9 @@ export class GatewayCall implements Call<object> {
       const text = JSON.stringify(toJson(this.#method.response, this.#answer));
       const isRange = this.#method.path === KV.range.path;
       if (isRange && !this.memory.makeRoom(text.length)) throw refusal('tooManyRequests');
-      this.#exchange.holdResponse(text.length);
       this.meter?.sent(text.length);
-      this.#begin({ 'content-length': String(Buffer.byteLength(text)) }).end(text);
+      this.#begin({ 'content-length': String(Buffer.byteLength(text)) });
+      this.#exchange.end(text);
     }
     this.#hasEnded = true;
     this.meter?.ended(failure?.code ?? 'ok', failure?.message);

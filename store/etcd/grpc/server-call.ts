@@ -28,7 +28,12 @@ const HEADERS = { ':status': '200', 'content-type': 'application/grpc' } as cons
 
 /** Makes an HTTP/2 stream report its queue to a window, which may reset it. */
 export function outflowOf(stream: Http2Stream, window: StreamWindow, onRoom: () => void): Outflow {
-  const outflow = window.open({ onRoom, reset: () => stream.reset('cancel') });
+  const outflow = window.open({
+    onRoom,
+    awaitsReader: () => stream.awaitsReader,
+    reset: () => stream.reset('cancel'),
+  });
+  stream.onSent = () => outflow.sent();
   stream.onQueued = (bytes) => outflow.queue(bytes);
   return outflow;
 }

@@ -88,7 +88,6 @@ export class GrpcServer {
     const memory = this.#options.memory.open({ address, close: () => connection.destroy() });
     const window = new StreamWindow(memory, {
       clock: this.#options.clock,
-      sentBytes: () => socket.bytesWritten,
       ping: (run) => connection.ping(run),
     });
     const callOptions: ServerCallOptions = {
@@ -105,10 +104,9 @@ export class GrpcServer {
     };
     const connection: Http2Connection = new Http2Connection(withMaskedAuthority(socket, gate), {
       clock: this.#options.clock,
-      // More than a member applies meanwhile, or watches would fall behind the writes.
-      batchBytes: 1024 * 1024,
       onStream: (stream, headers) => this.#serve(stream, headers, socket, callOptions, onMessage),
       onQueued: (bytes) => memory.queue(bytes),
+      onSent: (bytes) => memory.sent(bytes),
       onClose: () => {
         memory.close();
         window.close();

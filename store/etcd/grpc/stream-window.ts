@@ -3,7 +3,9 @@
  *
  * Whether a client reads a stream shows only after a message is queued, and a queued message cannot
  * be taken back. So the top of the window is kept for streams that have been read before. If
- * streams still have to wait, those that hold the window without being read are reset.
+ * streams still have to wait, those that hold the window without being read are set aside: they
+ * then count only against the connection's share of the memory. Their reader may merely be slow, so
+ * they are reset only once that share is full too.
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { MemoryShare } from '../../client-memory';
@@ -25,19 +27,15 @@ export const WINDOW_LIMITS = {
   burstMessages: 64,
   /** While streams wait, the others are checked this often. */
   roundMs: 1_000,
-  /** A connection that sends less in a round is not what holds its streams up. */
-  quietBytes: 32 * 1024,
-  /** A pause of either process can make one round quiet. The next begins when both run again. */
-  quietRounds: 2,
-  /** On a busier connection, a stream may be slow for lack of bandwidth, and gets more rounds. */
-  busyRounds: 15,
+  /** A stream is set aside after so many rounds in which its client has read none of it. */
+  setAsideRounds: 2,
+  /** Without memory, it is reset after so many. */
+  resetRounds: 15,
 } as const;
 
-/** What tells an unread stream from a slow or paused connection. */
+/** What tells an unread stream from a paused client. */
 export interface Transport {
   readonly clock: Clock;
-  /** All that the connection has written so far. */
-  readonly sentBytes: () => number;
   /** Calls `run` once the client has received what was written before. */
   readonly ping: (run: () => void) => void;
 }
@@ -46,6 +44,8 @@ export interface Transport {
 export interface OutflowOwner {
   /** The window has room again for a stream that has nothing queued. */
   readonly onRoom: () => void;
+  /** Whether the stream waits for its own reader, and not for a slow link. */
+  readonly awaitsReader: () => boolean;
   readonly reset: () => void;
 }
 
@@ -57,6 +57,8 @@ export interface Outflow {
   admits(bytes: number): boolean;
   /** Reports a change in the size of the queue. */
   queue(bytes: number): void;
+  /** Reports that the client has taken a part of the queue. */
+  sent(): void;
   close(): void;
 }
 
@@ -67,7 +69,7 @@ interface Stream {
   burstMessages: number;
   /** An earlier message was admitted. With an empty queue, the client has thus taken it. */
   isKnown: boolean;
-  /** The rounds that have begun since its queue last shrank. */
+  /** The rounds in a row that began while it awaited its reader, who has taken nothing since. */
   idleRounds: number;
   isClosed: boolean;
 }
@@ -76,17 +78,17 @@ interface Stream {
 export class StreamWindow {
   readonly #memory: Pick<MemoryShare, 'isFull'>;
   readonly #transport: Transport | undefined;
-  /** The streams that have something queued, the oldest first. */
+  /** The streams that have something queued, and those of them that are set aside. */
   readonly #holding = new Set<Stream>();
+  readonly #setAside = new Set<Stream>();
   /** Waiting for room below `bytesMax`, and below `sharedBytes`. */
   readonly #waiting = new Set<Stream>();
   readonly #newcomers = new Set<Stream>();
   #bytes = 0;
+  #setAsideBytes = 0;
   #cancelRound: Cancel | undefined;
-  /** How many rounds in a row were quiet while streams waited. */
-  #quietRounds = 0;
 
-  /** Without a `transport`, no stream is reset. */
+  /** Without a `transport`, no stream is set aside or reset. */
   constructor(memory: Pick<MemoryShare, 'isFull'>, transport?: Transport) {
     this.#memory = memory;
     this.#transport = transport;
@@ -107,6 +109,7 @@ export class StreamWindow {
       },
       admits: (bytes) => this.#admits(stream, bytes),
       queue: (bytes) => this.#queue(stream, bytes),
+      sent: () => (stream.idleRounds = 0),
       close: () => {
         this.#waiting.delete(stream);
         this.#newcomers.delete(stream);
@@ -126,10 +129,11 @@ export class StreamWindow {
     return this.#waiting.size + this.#newcomers.size > 0;
   }
 
-  #isCongested({ bytes, burstMessages }: Stream): boolean {
+  #isCongested(stream: Stream): boolean {
+    const { bytes, burstMessages } = stream;
     if (bytes === 0) return false;
     const { sharedBytes, burstBytes, streamBytes } = WINDOW_LIMITS;
-    if (this.#hasLine || !this.#isBelow(sharedBytes)) return true;
+    if (this.#hasLine || this.#setAside.has(stream) || !this.#isBelow(sharedBytes)) return true;
     return bytes > (burstMessages < WINDOW_LIMITS.burstMessages ? burstBytes : streamBytes);
   }
 
@@ -149,18 +153,19 @@ export class StreamWindow {
 
   /** Without memory, the whole connection gets one message at a time. */
   #isBelow(bytes: number): boolean {
-    return this.#bytes === 0 || (this.#bytes < bytes && !this.#memory.isFull);
+    return this.#bytes === 0 || (this.#bytes - this.#setAsideBytes < bytes && !this.#memory.isFull);
   }
 
   #queue(stream: Stream, bytes: number): void {
     if (stream.isClosed) return;
     stream.bytes += bytes;
     this.#bytes += bytes;
-    if (stream.bytes === 0) this.#holding.delete(stream);
-    else if (stream.bytes === bytes) this.#holding.add(stream);
-    if (bytes >= 0) return;
-    stream.idleRounds = 0;
-    if (this.#hasLine) this.#wake();
+    if (this.#setAside.has(stream)) this.#setAsideBytes += bytes;
+    if (stream.bytes === 0) {
+      this.#holding.delete(stream);
+      this.#setAside.delete(stream);
+    } else if (stream.bytes === bytes) this.#holding.add(stream);
+    if (bytes < 0 && this.#hasLine) this.#wake();
   }
 
   #wake(): void {
@@ -177,38 +182,39 @@ export class StreamWindow {
   /** A paused client does not respond to the ping, so it keeps its streams. */
   #beginRound(): void {
     if (this.#transport === undefined || this.#cancelRound !== undefined) return;
-    const { clock, sentBytes, ping } = this.#transport;
-    const { roundMs, quietBytes } = WINDOW_LIMITS;
-    for (const stream of this.#holding) stream.idleRounds += 1;
-    const sentBefore = sentBytes();
+    const { clock, ping } = this.#transport;
+    for (const stream of this.#holding) {
+      stream.idleRounds = stream.owner.awaitsReader() ? stream.idleRounds + 1 : 0;
+    }
     let isCancelled = false;
     this.#cancelRound = () => (isCancelled = true);
     ping(() => {
       if (isCancelled) return;
-      this.#cancelRound = clock.after(roundMs, () => {
-        this.#cancelRound = undefined;
-        const isQuiet = this.#hasLine && sentBytes() - sentBefore < quietBytes;
-        this.#quietRounds = isQuiet ? this.#quietRounds + 1 : 0;
+      this.#cancelRound = clock.after(WINDOW_LIMITS.roundMs, () => {
         if (this.#hasLine) this.#endRound();
+        this.#cancelRound = undefined;
+        if (this.#hasLine) this.#beginRound();
       });
     });
   }
 
   #endRound(): void {
-    const { quietRounds, busyRounds, bytesMax } = WINDOW_LIMITS;
-    const isQuiet = this.#quietRounds >= quietRounds;
-    const roundsMin = isQuiet ? quietRounds : busyRounds;
-    const unread = [...this.#holding].filter(({ idleRounds }) => idleRounds >= roundsMin);
-    // If the link is merely slow, the oldest messages must still get through.
-    const keptBytes = isQuiet ? 0 : bytesMax / 2;
-    for (const { owner } of unread.reverse()) if (this.#bytes > keptBytes) owner.reset();
+    const { setAsideRounds, resetRounds } = WINDOW_LIMITS;
+    const { isFull } = this.#memory;
+    for (const stream of [...this.#holding]) {
+      if (isFull && stream.idleRounds >= resetRounds) stream.owner.reset();
+      else if (stream.idleRounds >= setAsideRounds && !this.#setAside.has(stream)) {
+        this.#setAside.add(stream);
+        this.#setAsideBytes += stream.bytes;
+      }
+    }
     // Streams that are read could otherwise keep the window too full for a new one.
     const [newcomer] = this.#newcomers;
-    if (newcomer !== undefined && this.#holding.values().every((it) => it.idleRounds === 0)) {
+    const inWindow = this.#holding.difference(this.#setAside);
+    if (newcomer !== undefined && inWindow.values().every((it) => it.idleRounds === 0)) {
       this.#newcomers.delete(newcomer);
       this.#waiting.add(Object.assign(newcomer, { isKnown: true }));
     }
     this.#wake();
-    if (this.#hasLine) this.#beginRound();
   }
 }

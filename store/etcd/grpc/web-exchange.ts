@@ -14,6 +14,8 @@ import type { Call } from './implementation';
 import { outflowOf } from './server-call';
 import { StreamWindow, type Outflow } from './stream-window';
 
+const SLICE_BYTES = 256 * 1024;
+
 /** The connection of an exchange. */
 interface Client {
   readonly address: string;
@@ -40,8 +42,8 @@ export interface WebExchange {
   readonly memory: MemoryShare;
   /** Prepares a streamed response. `onRoom` is called when it may go on. */
   streamed(onRoom: () => void): StreamedBody;
-  /** Makes a body of this size, which is written at once, count against the memory. */
-  holdResponse(bytes: number): void;
+  /** Writes a whole body, which counts against the memory. Call it after `respond`. */
+  end(text: string): void;
   /** Sends the headers, and returns the stream for the body. */
   respond(status: number, headers: Readonly<Record<string, string>>): Writable;
   /** Calls `run` when the response is complete or the client disconnects. */
@@ -68,10 +70,7 @@ export class Http1Clients {
       headers: request.headers,
       body: request,
       streamed: (onRoom) => streamedOverHttp1(response, client, onRoom),
-      holdResponse: (bytes) => {
-        client.memory.hold(bytes);
-        response.once('close', () => client.memory.hold(-bytes));
-      },
+      end: (text) => endOverHttp1(response, client.memory, text),
       respond: (status, headers) => response.writeHead(status, { ...headers }),
       onClose: (run) => response.once('close', run),
     };
@@ -86,12 +85,36 @@ export class Http1Clients {
   }
 }
 
+/** Writes slice by slice: only a completed write shows that a slow client reads. */
+function endOverHttp1(response: ServerResponse, memory: MemoryShare, text: string): void {
+  const body = Buffer.from(text);
+  memory.hold(body.length);
+  response.once('close', () => memory.hold(-body.length));
+  const writeFrom = (start: number): void => {
+    const end = start + SLICE_BYTES;
+    if (end >= body.length) {
+      response.end(body.subarray(start));
+      return;
+    }
+    response.write(body.subarray(start, end), (error) => {
+      if (error) return;
+      memory.sent(SLICE_BYTES);
+      writeFrom(end);
+    });
+  };
+  writeFrom(0);
+}
+
 function streamedOverHttp1(
   response: ServerResponse,
   { memory, window }: Client,
   onRoom: () => void,
 ): StreamedBody {
-  const outflow = window.open({ onRoom, reset: () => response.destroy() });
+  const outflow = window.open({
+    onRoom,
+    awaitsReader: () => true,
+    reset: () => response.destroy(),
+  });
   let queuedBytes = 0;
   const count = (bytes: number): void => {
     queuedBytes += bytes;
@@ -130,7 +153,7 @@ export function exchangeOfHttp2(
       return { outflow, write: (bytes) => stream.write(bytes) };
     },
     // The connection counts whatever its streams have queued.
-    holdResponse: () => undefined,
+    end: (text) => void body.end(text),
     respond: (status, fields) => {
       const allowed = Object.entries(fields).filter(([name]) => !CONNECTION_HEADERS.has(name));
       stream.respond({ ':status': status, ...responseHeaders, ...Object.fromEntries(allowed) });
