@@ -146,11 +146,7 @@ function loadControllers(
   const { runtime } = workloads;
   if (runtime !== undefined) {
     factories.set('service-proxy', (context) =>
-      network().serviceProxyController(
-        context,
-        runtime.network,
-        controlPlaneNames(workloads.nodes),
-      ),
+      network().serviceProxyController(context, runtime, controlPlaneNames(workloads.nodes)),
     );
   }
   const { certManager: pki } = workloads;

@@ -93,6 +93,14 @@ export function isolationsOf(ips: readonly string[], sources: PolicySources): re
   );
 }
 
+/** Whether the policy selects the Pod, and lacks a rule that lets everything through. */
+export function restricts(policy: NetworkPolicy, pod: Pod): boolean {
+  const isOpen = ({ peers, ports }: Rule): boolean => peers.length + ports.length === 0;
+  return (['ingress', 'egress'] as const).some(
+    (direction) => rulesOf(pod, direction, [policy])?.some(isOpen) === false,
+  );
+}
+
 function peerOf(ip: string, pod: Pod | undefined): Peer {
   if (pod === undefined) return { addresses: [ip, KIND_NODE_IP] };
   const { initContainers = [], containers } = pod.spec;

@@ -17,13 +17,14 @@ import {
   type EndpointSlice,
   type Pod,
 } from '../../apiserver/controllers';
-import { API_NODE_PORT, type ClusterNetwork, type ClusterView } from '../cluster-network';
+import { API_NODE_PORT, type ClusterView } from '../cluster-network';
 import { nodeIp } from '../kubelet';
-import { announce, announceOnce, skippedCheck } from '../notices';
+import { announceOnce, skippedCheck } from '../notices';
+import type { PodRuntime } from '../pod-runtime';
 import { hasFailed, isSimulated } from '../simulated-node';
 import { DNS_SERVICE_KEY } from '../system-pods';
 import { recordsOf, type Directory } from './dns-records';
-import { isolationsOf, type PolicySources } from './policies';
+import { isolationsOf, restricts, type PolicySources } from './policies';
 import { clusterIpsOf, routesOf } from './service-routes';
 import { SERVICE_NAME } from './slice-writer';
 
@@ -36,10 +37,11 @@ const API_PORT_TAKEN = `In a cluster, the API server has port ${API_NODE_PORT} o
 /** The `service-proxy` controller, which takes the place of kube-proxy, CoreDNS and kindnet. */
 export function serviceProxyController(
   context: ControllerContext,
-  network: ClusterNetwork | undefined,
+  runtime: Pick<PodRuntime, 'network' | 'runs'>,
   controlPlane: readonly string[],
 ): Controller {
-  if (network === undefined) return withoutNetwork(context);
+  const { network } = runtime;
+  if (network === undefined) return withoutNetwork(context, runtime);
   const services = context.lister(SERVICES);
   const nodes = context.lister(NODES);
   const policies = context.lister(NETWORK_POLICIES);
@@ -90,15 +92,26 @@ export function serviceProxyController(
   };
 }
 
-function withoutNetwork(context: ControllerContext): Controller {
+/** Reports the policies that a network would enforce: only Pods with processes have traffic. */
+function withoutNetwork(context: ControllerContext, runtime: Pick<PodRuntime, 'runs'>): Controller {
   const policies = context.lister(NETWORK_POLICIES);
+  const pods = context.lister(PODS);
   const events = context.recorder('service-proxy');
+  const hasProcess = ({ spec: { initContainers = [], containers } }: Pod): boolean =>
+    [...initContainers, ...containers].some(({ image = '' }) => runtime.runs(image));
+  const policiesOf = (pod: Pod): readonly string[] =>
+    hasProcess(pod) ? policies.inNamespace(pod.metadata.namespace).map(keyOf) : [];
   return {
     for: NETWORK_POLICIES,
-    reconcile(key) {
+    watches: [watch(PODS, policiesOf)],
+    async reconcile(key) {
       const policy = policies.get(key);
-      if (policy !== undefined) announce(events, policy, skippedCheck(NOT_ENFORCED));
-      return Promise.resolve(undefined);
+      if (policy === undefined) return undefined;
+      const neighbours = pods.inNamespace(policy.metadata.namespace);
+      if (neighbours.some((pod) => hasProcess(pod) && restricts(policy, pod))) {
+        await announceOnce(context.client, events, policy, skippedCheck(NOT_ENFORCED));
+      }
+      return undefined;
     },
   };
 }

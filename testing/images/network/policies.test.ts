@@ -303,12 +303,44 @@ testAt(t, 'isolated', 'NetworkPolicies', async (t) => {
   });
 });
 
-void t.test('at the shared level, a policy is a false pass', async (t) => {
-  const k = await startKeelson({ images: { sh: 'sh' }, imageLevel: 'shared' });
-  t.teardown(() => k.stop());
-  const metadata = { name: 'deny' };
-  await k.apply({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec: {} });
-  await k.clock.advance(0);
-  t.match(await k.findings({ differences: true }), [{ kind: 'false-pass', name: 'deny' }]);
-  t.same(await k.findings({ workloads: true }), []);
-});
+void t.test(
+  'at the shared level, a policy that would restrict a process is a false pass',
+  async (t) => {
+    const k = await startKeelson({ images: { agent: 'sleep 600' }, imageLevel: 'shared' });
+    t.teardown(() => k.stop());
+    const addPolicy = (name: string, spec: object) =>
+      k.apply({
+        apiVersion: 'networking.k8s.io/v1',
+        kind: 'NetworkPolicy',
+        metadata: { name },
+        spec,
+      });
+    const addPod = (name: string) =>
+      k.apply({
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name, labels: { name } },
+        spec: { containers: [{ name, image: name }] },
+      });
+    const reported = async (): Promise<unknown[]> => {
+      await k.clock.advance(0);
+      const fieldSelector = 'involvedObject.kind=NetworkPolicy';
+      const events = await k.list({ resource: 'events', namespace: 'default', fieldSelector });
+      return events.map(({ metadata }) => metadata.name.split('.')[0]).sort();
+    };
+    await addPolicy('deny', {});
+    await addPolicy('allow-all', { ingress: [{}], egress: [{}] });
+    await addPolicy('database', { podSelector: { matchLabels: { name: 'simulated' } } });
+    await addPod('simulated');
+    t.same(await reported(), [], 'no Pod has a process');
+    await addPod('agent');
+    t.same(await reported(), ['deny']);
+    t.match(
+      (await k.findings({ differences: true })).filter(({ kind }) => kind === 'false-pass'),
+      [{ name: 'deny' }],
+    );
+    await addPolicy('one-port', { ingress: [{}], egress: [{ ports: [{ port: 53 }] }] });
+    t.same(await reported(), ['deny', 'one-port']);
+    t.same(await k.findings({ workloads: true }), []);
+  },
+);

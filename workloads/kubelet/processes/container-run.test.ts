@@ -56,11 +56,16 @@ t.test('probes keep their delays and thresholds, in real time', async (t) => {
   t.match(story, 'Killing: Container manager failed liveness probe, will be restarted');
 
   const exec = { exec: { command: ['false'] } };
-  const hooked = { ...OPERATOR, readinessProbe: exec, lifecycle: { preStop: exec } };
+  const hooked = {
+    ...OPERATOR,
+    readinessProbe: exec,
+    lifecycle: { preStop: exec, postStart: { sleep: { seconds: 5 } } },
+  };
   const pod = await sim.run('exec', { containers: [hooked] });
   t.ok(isPodReady(pod));
   const skips = (await sim.events(pod)).filter(({ action }) => action === 'SkipCheck');
-  t.equal(skips.length, 2, 'both become a false-pass finding');
+  t.equal(skips.length, 2, 'both become a false-pass finding, but not the sleep');
+  t.match((await sim.story('exec')).join('\n'), 'postStart hook is not run');
   t.match((await sim.story('exec')).join('\n'), /exec readinessProbe is not run.*preStop hook/s);
 });
 

@@ -109,7 +109,7 @@ export class ContainerRun implements RunView {
     void started.exited.then((exitCode) => this.#end(exitCode));
     const skip = (message: string): void => recordOnce(skippedCheck(message));
     const exec = started.entry && execAction(started.entry, spec, skip);
-    if (exec === undefined) skippedActions(spec).forEach(skip);
+    if (exec === undefined) for (const notice of skippedActions(spec)) recordOnce(notice);
     this.#target = {
       ...target,
       exec,

@@ -1,6 +1,7 @@
 /** A container's `postStart` and `preStop` hooks. They keep real time, and end with its run. */
 import { delay } from '../../../base/ports/clock';
 import type { Container, LifecycleHandler } from '../../../apiserver/controllers';
+import { skippedCheck, warning, type Notice } from '../../notices';
 import { attemptProbe, type ProbeTarget } from './probe-attempt';
 
 /** Resolves with the cause of the failure, or undefined for a success. */
@@ -26,15 +27,22 @@ export async function runHook(
   );
 }
 
-/** The messages of the Events for a container that cannot be entered. */
-export function skippedActions(container: Container): readonly string[] {
+/** The Events for a container that cannot be entered. */
+export function skippedActions(container: Container): readonly Notice[] {
   const why = 'only the image level "isolated" runs it';
   const probes = (['startupProbe', 'readinessProbe', 'livenessProbe'] as const).filter(
     (field) => container[field]?.exec,
   );
   const hooks = (['postStart', 'preStop'] as const).filter((hook) => container.lifecycle?.[hook]);
   return [
-    ...probes.map((field) => `The exec ${field} is not run, and counts as passed: ${why}`),
-    ...hooks.map((hook) => `The ${hook} hook is not run: ${why}`),
+    ...probes.map((field) =>
+      skippedCheck(`The exec ${field} is not run, and counts as passed: ${why}`),
+    ),
+    ...hooks.map((hook) => {
+      const message = `The ${hook} hook is not run: ${why}`;
+      // A sleep cannot fail, so it checks nothing.
+      const isSleep = container.lifecycle?.[hook]?.sleep !== undefined;
+      return isSleep ? warning('ProcessLimitation', message) : skippedCheck(message);
+    }),
   ];
 }
