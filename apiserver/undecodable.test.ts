@@ -117,8 +117,12 @@ for (const withoutCache of [false, true]) {
       await api.post(path, ownedBy('marker', 'absent', 'absent'));
       await api.untilGone(`${path}/marker`);
     };
-    const { uid } = (await api.post(secrets, { metadata: { name: 'owner' } })).json.metadata;
+    // The collector remembers only objects that have an owner.
+    const root = (await api.post(secrets, { metadata: { name: 'root' } })).json.metadata;
+    const { uid } = (await api.post(secrets, ownedBy('owner', 'root', root.uid))).json.metadata;
     await api.post(CONFIG_MAPS, ownedBy('dependent', 'owner', uid));
+    // For an owner that has changed since, a missed deletion is taken as proof without a read.
+    await api.patch(`${secrets}/owner`, 'merge', { metadata: { labels: { a: 'b' } } });
     for (const path of [secrets, CONFIG_MAPS]) await collect(path);
     await spoil(api, 'secrets/default/owner');
     for (const path of [secrets, CONFIG_MAPS]) await collect(path);

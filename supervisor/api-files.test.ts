@@ -186,13 +186,16 @@ t.test(
     process.on('SIGXFSZ', () => undefined);
     const auditPolicyFile = join(directory, 'policy');
     writeFileSync(auditPolicyFile, POLICY);
+    // The limit also holds for the file that takes this test's output.
+    const fullBytes = 2 ** 20;
     for (const remedy of ['room', 'deleted', 'truncated', 'none']) {
       const auditLogPath = join(directory, remedy);
       const clock = new ManualClock();
       const errors: string[] = [];
       const logger: Logger = { ...nullLogger, error: (message) => errors.push(message) };
       const log = openAuditLog({ auditLogPath, auditPolicyFile }, { clock, logger })!;
-      limitFileSize(9);
+      truncateSync(auditLogPath, fullBytes);
+      limitFileSize(fullBytes + 9);
       for (const line of ['first', 'second', 'third']) log.write(line);
       for (let retry = 0; retry < 3; retry++) {
         clock.advance(1_000);
@@ -212,7 +215,8 @@ t.test(
       clock.advance(1_000);
       await log.close();
       const before = remedy === 'room' ? 'first\n' : '';
-      t.equal(readFileSync(auditLogPath, 'utf8'), `${before}second\nthird\n`, remedy);
+      const text = readFileSync(auditLogPath, 'utf8').replaceAll('\0', '');
+      t.equal(text, `${before}second\nthird\n`, remedy);
       t.equal(log.problem?.(), undefined);
     }
   },

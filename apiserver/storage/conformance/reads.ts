@@ -14,6 +14,7 @@ import {
   replacePod,
   selecting,
   settled,
+  WatchReader,
   type SubjectFactory,
 } from './harness';
 import type { Storage, StoredList } from '../storage';
@@ -87,6 +88,21 @@ function conformGet(t: Test, make: SubjectFactory): void {
       t.match(error, { code: 500, message: /\/registry\/pods\/ns\/a/ });
     }
     t.equal((await storage.get('ns/b', CONSISTENT))?.resourceVersion, '2', 'others are readable');
+    await close();
+  });
+
+  t.test('K81: a reader that omits such values learns of each that comes or goes', async (t) => {
+    const { storage, kv, close } = await make();
+    await storage.create('ns/b', pod('ns/b'));
+    const omitting = { omitsUndecodable: true };
+    for (const value of [utf8('garbage'), undefined]) {
+      const { resourceVersion } = await storage.list(listing(omitting));
+      const watch = await WatchReader.from(storage, resourceVersion, omitting);
+      kv.commit([{ key: utf8('/registry/pods/ns/a'), value }]);
+      t.match(await failureOf(watch.next()), { code: 410 });
+      const list = await storage.list(listing(omitting));
+      t.same([pathsOf(list), list.omitted], [['ns/b'], value ? ['ns/a'] : []]);
+    }
     await close();
   });
 }

@@ -219,11 +219,11 @@ t.test('a mistake in the file stops the start', (t) => {
     [{ 'log-level': 'loud' }, 'Allowed choices'],
     [{ 'tls-san': [1] }, 'array of strings'],
     [{ 'feature-gates': { A: 'yes' } }, 'NAME=true'],
-    [{ port: null }, 'Must be a single value'],
     [{ 'audit-log-path': '~/audit.log' }, 'No shell has expanded ~'],
     [{ 'token-file': '$HOME/tokens' }, 'No shell has expanded .HOME'],
     [{ 'token-file': '${HOME}/tokens' }, 'No shell has expanded'],
     [{ 'audit-log-path': 's3://bucket/log' }, 'Must be a local path'],
+    [{ port: null }, 'Must be a single value'],
   ] as const) {
     write(flags);
     t.throws(() => start(), new RegExp(`keelson-settings.json is invalid.*${reason}`));

@@ -217,8 +217,11 @@ withClients('a watch reports the deletion only of a value of its view', async (t
   const view = store.values('/', { onInvalid: () => undefined });
   const lock = await store.lock('/held');
   await store.put('/invalid', 'no JSON');
+  const { leaseId } = await store.grantLease(60, { leaseId: '1234567812345678' });
+  await store.put(`/web-locks/job/shared/${leaseId}`, leaseId, { leaseId });
   await store.put('/value', '1');
   const next = readerOf(view.watch());
+  await store.revokeLease(leaseId);
   await lock.release();
   await store.put('/invalid', 'still none');
   await store.delete('/invalid');
