@@ -18,6 +18,7 @@ export const RELEASES = {
   '0.7.0': '9e375243',
   '0.8.0': 'a6beb489',
   '0.9.0': 'abb2442e',
+  '0.10.0': '4dc5b69d',
 } as const;
 
 /** A released version. */

@@ -5,31 +5,31 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import type { Kubectl } from '../../launch/kubectl';
 import { KEELSON, ProcessCluster } from '../../launch/process-cluster';
 import { outputOf } from '../command';
-import { LAST_RELEASE } from '../release';
 import type { Opening } from './forms/form';
 import { manifestsIn, readObjects, recordedObjectsIn } from './forms/objects';
 import { checkBackupsWithUsers } from './test-form';
 
-async function checkObjects(t: Test, folder: string, dataDir: string): Promise<void> {
-  const cluster = await ProcessCluster.start([], { dataDir });
-  try {
-    const kubectl = cluster.kubectl();
-    const files = ['-f', manifestsIn(folder)];
-    const recorded = readFileSync(recordedObjectsIn(folder), 'utf8');
-    t.equal(await readObjects(cluster, folder), recorded, 'the objects are served');
-    t.equal(await kubectl.ok(['get', 'widget/w', '-ojsonpath={.size}']), '3');
-    await kubectl.ok(['label', ...files, 'upgraded=true']);
-    t.equal(await readObjects(cluster, folder), recorded, 'a label changes no generation');
-    await kubectl.ok(['delete', ...files]);
-    t.equal(await kubectl.ok(['get', ...files, '--ignore-not-found']), '', 'they can be deleted');
-  } finally {
-    await cluster.stop();
-  }
+/** The recorded objects are served, and can be updated and deleted. */
+export async function expectObjects(t: Test, kubectl: Kubectl, folder: string): Promise<void> {
+  const files = ['-f', manifestsIn(folder)];
+  const recorded = readFileSync(recordedObjectsIn(folder), 'utf8');
+  t.equal(await readObjects(kubectl, folder), recorded, 'the objects are served');
+  t.equal(await kubectl.ok(['get', 'widget/w', '-ojsonpath={.size}']), '3');
+  await kubectl.ok(['label', ...files, 'upgraded=true']);
+  t.equal(await readObjects(kubectl, folder), recorded, 'a label changes no generation');
+  await kubectl.ok(['delete', ...files]);
+  t.equal(await kubectl.ok(['get', ...files, '--ignore-not-found']), '', 'they can be deleted');
 }
 
-/** The directory has no settings and no ports yet. It must keep those of its next start. */
+async function checkObjects(t: Test, folder: string, dataDir: string): Promise<void> {
+  const cluster = await ProcessCluster.start([], { dataDir });
+  await expectObjects(t, cluster.kubectl(), folder).finally(() => cluster.stop());
+}
+
+/** A directory of 0.9.0 has no settings and no ports. It must keep those of its next start. */
 async function checkRemembering(t: Test, { folder }: Opening): Promise<void> {
   const dataDir = join(folder, 'data');
   const cluster = await ProcessCluster.start(['--quota-bytes=1GiB'], { dataDir });
@@ -51,7 +51,7 @@ export async function checkUp(t: Test, opening: Opening): Promise<void> {
   const { folder, ending } = opening;
   await t.resolves(outputOf(KEELSON, 'verify', join(folder, 'data')), 'the members verify');
   if (ending !== 'stopped') return;
-  if (opening.release === LAST_RELEASE) await checkRemembering(t, opening);
+  if (opening.release === '0.9.0') await checkRemembering(t, opening);
   await checkObjects(t, folder, join(folder, 'data'));
   await checkBackupsWithUsers(t, opening);
 

@@ -18,7 +18,9 @@ for (const form of LIBRARIES) {
     for (const file of backups) {
       const folder = join(opening.folder, 'restored');
       await restoreStore(file, { directory: join(folder, 'data') }, { bumpRevision: 0 });
-      expectListing(t, await ALONE.list({ ...opening, folder }), recordedListing(opening.folder));
+      // A sole store has no port, at which users could log in.
+      const { access: _, ...recorded } = recordedListing(opening.folder) as { access?: unknown };
+      expectListing(t, await ALONE.list({ ...opening, folder }), recorded);
     }
   });
 }

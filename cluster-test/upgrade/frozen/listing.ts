@@ -69,11 +69,15 @@ export async function readListing(reader: Reader): Promise<Listing> {
   };
 }
 
-/** Goes up from the first revision, because a compacted one costs no read. */
+/** A binary search, because a restored store begins at a very high revision. */
 async function findOldestRevision(reader: Reader, current: number): Promise<number> {
-  let revision = 1;
-  while (revision < current && (await reader.list(revision)) === undefined) revision++;
-  return revision;
+  let [compacted, readable] = [0, current];
+  while (readable - compacted > 1) {
+    const middle = compacted + Math.floor((readable - compacted) / 2);
+    if ((await reader.list(middle)) === undefined) compacted = middle;
+    else readable = middle;
+  }
+  return readable;
 }
 
 function describeVersion(stored: Version): string {

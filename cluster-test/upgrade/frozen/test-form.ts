@@ -15,7 +15,7 @@ import { listBackup } from './forms/etcd';
 import { isAtLeast, type Form, type Opening } from './forms/form';
 
 /** Further checks of a directory that has been listed. */
-export type Check = (t: Test, opening: Opening) => Promise<void>;
+export type Check = (t: Test, opening: Opening) => Promise<void> | void;
 
 /** The listing that the release has recorded in `folder`. */
 export function recordedListing(folder: string): unknown {

@@ -22,9 +22,9 @@ export const BULK_PREFIX = '/bulk/';
 export const LAST_KEY = '/last';
 
 /** A lease of `openStore` runs out while the store is closed, so these last a century. */
-const TTL_SECONDS = 100 * 365 * 24 * 3600;
+export const TTL_SECONDS = 100 * 365 * 24 * 3600;
 
-/** A delete of more than 2,000 keys is done in slices. */
+/** A delete of more than 2,000 keys is stored as one range delete. */
 const BULK_TRANSACTIONS = 20;
 const TRANSACTION_KEYS = 125;
 

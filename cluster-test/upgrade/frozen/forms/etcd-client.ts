@@ -1,5 +1,13 @@
 /** Reads and writes a member through etcd's API, which every release serves alike. */
-import { Etcd3, type IKeyValue, type IOptions, type IWatchResponse } from 'etcd3';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  Etcd3,
+  type IAlarmMember,
+  type IKeyValue,
+  type IOptions,
+  type IWatchResponse,
+} from 'etcd3';
 import { readListing, type Change, type Listing, type Reader } from '../listing';
 import type { StoredLease, Version } from '../listing';
 import type { Writer } from '../writes';
@@ -7,11 +15,17 @@ import type { Writer } from '../writes';
 /** A member's client URL, and the certificates that it needs. */
 export type Access = Pick<IOptions, 'credentials'> & { readonly hosts: string };
 
+/** An alarm, as etcd's API names it. */
+export type EtcdAlarm = Pick<IAlarmMember, 'alarm' | 'memberID'>;
+
 /** The logins that {@link EtcdClient.enableAuthentication} creates. */
 export const ROOT = { username: 'root', password: 'secret' } as const;
-const EVE = { username: 'eve', password: 'apple' } as const;
+export const EVE = { username: 'eve', password: 'apple' } as const;
 
 const ALL_KEYS = { key: Buffer.of(0), range_end: Buffer.of(0) };
+
+/** The TTL of Events. A shorter lease could expire while the store is listed. */
+const LASTING_TTL_SECONDS = 3600;
 
 /** A connection to one member. */
 export class EtcdClient implements Reader, Writer {
@@ -44,6 +58,21 @@ export class EtcdClient implements Reader, Writer {
 
   async revoke(leaseId: string): Promise<void> {
     await this.#etcd.leaseClient.leaseRevoke({ ID: decimal(leaseId) });
+  }
+
+  /** Revokes the leases that an API server has left, and that would soon expire. */
+  async revokeShortLeases(): Promise<void> {
+    for (const { leaseId, ttlSeconds } of await this.leases()) {
+      if (ttlSeconds < LASTING_TTL_SECONDS) await this.revoke(leaseId);
+    }
+  }
+
+  async setAlarm(alarm: EtcdAlarm, isRaised: boolean): Promise<void> {
+    await this.#etcd.maintenance.alarm({ ...alarm, action: isRaised ? 'Activate' : 'Deactivate' });
+  }
+
+  async alarms(): Promise<readonly EtcdAlarm[]> {
+    return (await this.#etcd.maintenance.alarm({ action: 'Get' })).alarms;
   }
 
   async compact(revision: number): Promise<void> {
@@ -119,6 +148,18 @@ export class EtcdClient implements Reader, Writer {
   close(): void {
     this.#etcd.close();
   }
+}
+
+/** Reaches the member at `address` with the store's client certificate of a data directory. */
+export function accessWith(dataDir: string, address: string): Access {
+  const read = (name: string): Buffer => readFileSync(join(dataDir, 'pki', name));
+  const credentials = {
+    rootCertificate: read('store-ca.crt'),
+    certChain: read('store-client.crt'),
+    privateKey: read('store-client.key'),
+  };
+  // gRPC sends the host as the server's name, which Node.js refuses for an IP address.
+  return { hosts: `https://${address.replace('127.0.0.1', 'localhost')}`, credentials };
 }
 
 /** Runs `use` on a new connection. */

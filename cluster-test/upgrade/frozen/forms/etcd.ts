@@ -1,108 +1,91 @@
 /** The directories of `keelson etcd`: three members after a kill, and otherwise one. */
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Workspace, type Program } from '../../../launch/workspace';
+import type { Program } from '../../../launch/workspace';
 import { outputOf } from '../../command';
 import type { Listing } from '../listing';
-import { fill } from '../writes';
+import { fill, TTL_SECONDS } from '../writes';
 import { AS_ROOT, saveBackups } from './backups';
 import { listMembers, ROOT, withClient } from './etcd-client';
+import { MEMBERS, restoreMembers, withMembers, type Member, type Place } from './etcd-members';
 import { commandOf, writeUntilKill, type Form, type Opening, type Run } from './form';
 
-interface Member {
-  readonly name: string;
-  /** The client URL. */
-  readonly hosts: string;
-  readonly peerUrl: string;
-}
-
-/** A directory stores its peers' URLs, so these ports are fixed. No other test uses them. */
-const MEMBERS = [1, 2, 3].map((number) => ({
-  name: `m${number}`,
-  hosts: `http://127.0.0.1:${17_310 + number}`,
-  peerUrl: `http://127.0.0.1:${17_320 + number}`,
-}));
+const [FIRST] = MEMBERS;
+const ENDPOINTS = `--endpoints=${new URL(FIRST.hosts).host}`;
+const SAVE_FLAGS = [ENDPOINTS, '--insecure-plaintext', AS_ROOT];
 
 /** `keelson etcd`, with authentication on. */
 export const ETCD: Form = {
   name: 'etcd',
   since: '0.4.0',
   endings: ['stopped', 'killed', 'killed-in-delete'],
-  write,
-  list: (opening) => withMembers(opening, membersOf(opening), listMembers),
+  write: (run) =>
+    withMembers(run, membersOf(run), async (_, programs) => {
+      await withClient(FIRST, undefined, (client) => client.enableAuthentication());
+      await write(run, programs);
+    }),
+  list,
 };
+
+/**
+ * The same after a restore, which has raised the revision. A single member gets that revision from
+ * the restore. Three get it from their first leader, so a kill leaves that entry in their logs.
+ */
+export const RESTORED: Form = {
+  name: 'restored',
+  since: '0.10.0',
+  endings: ['stopped', 'killed'],
+  async write(run) {
+    await withBackupOfUsers(run, (file) => restoreMembers(file, run, membersOf(run)));
+    await withMembers(run, membersOf(run), (_, programs) => write(run, programs));
+  },
+  list,
+};
+
+/** Runs `use` on the backup of a temporary member, with keys, leases and authentication. */
+export async function withBackupOfUsers(
+  { build, folder: parent }: Place,
+  use: (file: string) => Promise<unknown>,
+): Promise<void> {
+  const folder = join(parent, 'source');
+  const file = join(folder, 'backup');
+  await withMembers({ build, folder }, [FIRST], async () => {
+    await withClient(FIRST, undefined, async (client) => {
+      await client.put('/restored/plain', 'from the backup');
+      await client.put('/restored/leased', 'from the backup', await client.grant(TTL_SECONDS));
+      await client.enableAuthentication();
+    });
+    await outputOf(commandOf(build), 'snapshot', 'save', file, ...SAVE_FLAGS);
+  });
+  await use(file).finally(() => rmSync(folder, { recursive: true }));
+}
 
 /** Restores a backup with its history as a single member in `folder`, and lists that. */
 export async function listBackup(
   file: string,
-  { build, folder }: Pick<Opening, 'build' | 'folder'>,
+  place: Place,
   member: Member,
 ): Promise<readonly Listing[]> {
-  const flags = [...identityFlags(folder, member, [member]), '--bump-revision=0'];
-  await outputOf(commandOf(build), 'snapshot', 'restore', file, ...flags);
-  return withMembers({ build, folder }, [member], listMembers);
+  await restoreMembers(file, place, [member], '--bump-revision=0');
+  return withMembers(place, [member], listMembers);
 }
 
 function membersOf({ ending }: Opening): readonly Member[] {
-  return ending === 'killed' ? MEMBERS : MEMBERS.slice(0, 1);
+  return ending === 'killed' ? MEMBERS : [FIRST];
 }
 
-function write(run: Run): Promise<void> {
-  return withMembers(run, membersOf(run), async ([first], programs) => {
-    const { hosts } = first as Member;
-    await withClient({ hosts }, undefined, (client) => client.enableAuthentication());
-    await withClient({ hosts }, ROOT, async (client) => {
-      await fill(client, run.ending);
-      if (run.ending === 'stopped') {
-        const endpoints = `--endpoints=${new URL(hosts).host}`;
-        await saveBackups(run, {
-          keelson: [endpoints, '--insecure-plaintext', AS_ROOT],
-          etcdctl: [endpoints],
-        });
-      } else {
-        await writeUntilKill(client, run);
-        await Promise.all(programs.map((program) => program.kill('SIGKILL')));
-      }
-    });
-  });
+function list(opening: Opening): Promise<readonly Listing[]> {
+  return withMembers(opening, membersOf(opening), listMembers);
 }
 
-async function withMembers<T>(
-  { build, folder }: Pick<Opening, 'build' | 'folder'>,
-  members: readonly Member[],
-  use: (members: readonly Member[], programs: readonly Program[]) => Promise<T>,
-): Promise<T> {
-  const workspace = new Workspace('frozen-etcd');
-  try {
-    const programs = members.map((member) =>
-      workspace.run(process.execPath, [
-        commandOf(build),
-        'etcd',
-        ...identityFlags(folder, member, members),
-        `--listen-peer-urls=${member.peerUrl}`,
-        `--listen-client-urls=${member.hosts}`,
-        `--advertise-client-urls=${member.hosts}`,
-      ]),
-    );
-    for (const [index, { hosts }] of members.entries()) {
-      await programs[index]?.ready(() => checkHealth(hosts));
+function write(run: Run, programs: readonly Program[]): Promise<void> {
+  return withClient(FIRST, ROOT, async (client) => {
+    await fill(client, run.ending);
+    if (run.ending === 'stopped') {
+      await saveBackups(run, { keelson: SAVE_FLAGS, etcdctl: [ENDPOINTS] });
+    } else {
+      await writeUntilKill(client, run);
+      await Promise.all(programs.map((program) => program.kill('SIGKILL')));
     }
-    return await use(members, programs);
-  } finally {
-    await workspace.close('SIGTERM');
-  }
-}
-
-function identityFlags(folder: string, member: Member, all: readonly Member[]): readonly string[] {
-  return [
-    `--name=${member.name}`,
-    `--data-dir=${join(folder, 'data', member.name)}`,
-    `--initial-cluster=${all.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')}`,
-    `--initial-advertise-peer-urls=${member.peerUrl}`,
-  ];
-}
-
-async function checkHealth(url: string): Promise<void> {
-  const response = await fetch(`${url}/health`);
-  const text = await response.text();
-  if (!response.ok) throw new Error(`GET /health returned ${text}`);
+  });
 }

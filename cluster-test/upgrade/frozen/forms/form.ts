@@ -34,11 +34,6 @@ export function isAtLeast(release: Release, since: Release): boolean {
   return ALL_RELEASES.indexOf(release) >= ALL_RELEASES.indexOf(since);
 }
 
-/** Whether a release responds to a large delete first, and then removes its keys in slices. */
-export function hasSweeps(release: Release): boolean {
-  return isAtLeast(release, '0.4.0');
-}
-
 /** The `keelson` command of a built package. */
 export function commandOf(build: string): string {
   return join(build, 'dist', 'bin', 'keelson.js');
@@ -49,8 +44,6 @@ export async function writeUntilKill(writer: Writer, run: Run): Promise<void> {
   if (run.ending === 'killed') return writeLast(writer);
   await fillBulk(writer);
   await writeLast(writer);
-  const deletion = writer.deletePrefix(BULK_PREFIX);
-  if (hasSweeps(run.release)) await deletion;
-  else deletion.catch(() => 'the kill ends the call');
+  await writer.deletePrefix(BULK_PREFIX);
   await delay(run.killDelayMs);
 }

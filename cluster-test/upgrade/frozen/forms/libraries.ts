@@ -5,16 +5,18 @@ import { builtPath } from '../../../../base/node/package-info';
 import type { Release } from '../../release';
 import type { Job, LibraryForm } from '../program/job';
 import type { Ending } from '../writes';
+import { withBackupOfUsers } from './etcd';
 import type { Form } from './form';
 
 const PROGRAM = builtPath('cluster-test/upgrade/frozen/program/main.ts');
 const EVERY_ENDING: readonly Ending[] = ['stopped', 'killed', 'killed-in-delete'];
 
-/** `openStore` alone, shared and replicated, and `startRaftNode`. */
+/** `openStore` alone, shared, replicated and with users, and `startRaftNode`. */
 export const LIBRARIES: readonly Form[] = [
   libraryForm('store', '0.4.0', EVERY_ENDING),
   libraryForm('shared-store', '0.6.0', EVERY_ENDING),
   libraryForm('replicated-store', '0.4.0', EVERY_ENDING),
+  libraryForm('store-users', '0.10.0', ['stopped', 'killed']),
   libraryForm('raft', '0.3.0', ['stopped', 'killed']),
 ];
 
@@ -24,6 +26,10 @@ function libraryForm(form: LibraryForm, since: Release, endings: readonly Ending
     since,
     endings,
     async write(run) {
+      // Only etcd's API manages users, so they come from a backup, as in the manual.
+      if (form === 'store-users') {
+        await withBackupOfUsers(run, (file) => runProgram({ action: 'restore', file, run }));
+      }
       try {
         await runProgram({ action: 'write', form, run });
       } catch (error) {

@@ -1,8 +1,8 @@
-/** The Kubernetes objects in a frozen directory of `keelson up`. */
+/** The Kubernetes objects in a frozen directory of `keelson up` or `serve`. */
 import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ProcessCluster } from '../../../launch/process-cluster';
-import { commandOf, type Run } from './form';
+import type { Kubectl } from '../../../launch/kubectl';
+import type { Run } from './form';
 
 const WIDGET = '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w"}}';
 const FIELDS = '{.kind} {.metadata.uid} {.metadata.generation} {.data} {.binaryData} {.spec.ports}';
@@ -18,26 +18,19 @@ export function recordedObjectsIn(folder: string): string {
 }
 
 /** A line for each object of the manifests. */
-export function readObjects(cluster: ProcessCluster, folder: string): Promise<string> {
+export function readObjects(kubectl: Kubectl, folder: string): Promise<string> {
   const output = `-ojsonpath={range .items[*]}${FIELDS}{"\\n"}{end}`;
-  return cluster.kubectl().ok(['get', '-f', manifestsIn(folder), output]);
+  return kubectl.ok(['get', '-f', manifestsIn(folder), output]);
 }
 
-/** Creates the cluster with the valid objects, and those that only this release accepts. */
-export async function storeObjects({ release, build, folder }: Run): Promise<void> {
+/** Creates the valid objects, and those that only this release accepts. */
+export async function storeObjects(kubectl: Kubectl, { release, folder }: Run): Promise<void> {
   for (const name of ['valid.yaml', `invalid-${release}.yaml`]) {
     const source = join(__dirname, 'manifests', name);
     if (existsSync(source)) cpSync(source, join(manifestsIn(folder), name), { dereference: true });
   }
-  const options = { dataDir: join(folder, 'data'), command: commandOf(build) };
-  const cluster = await ProcessCluster.start([], options);
-  try {
-    const kubectl = cluster.kubectl();
-    await kubectl.ok(['create', '--save-config', '-f', manifestsIn(folder)]);
-    await kubectl.ok(['wait', 'crd/widgets.example.com', '--for=condition=Established']);
-    await kubectl.ok(['create', '-f', '-'], WIDGET);
-    writeFileSync(recordedObjectsIn(folder), await readObjects(cluster, folder));
-  } finally {
-    await cluster.stop();
-  }
+  await kubectl.ok(['create', '--save-config', '-f', manifestsIn(folder)]);
+  await kubectl.ok(['wait', 'crd/widgets.example.com', '--for=condition=Established']);
+  await kubectl.ok(['create', '-f', '-'], WIDGET);
+  writeFileSync(recordedObjectsIn(folder), await readObjects(kubectl, folder));
 }

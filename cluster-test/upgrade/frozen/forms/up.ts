@@ -1,15 +1,11 @@
 /** The directories of `keelson up`: one replica in a large delete, and otherwise three. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually, isAlive, ProcessCluster } from '../../../launch/process-cluster';
 import { fill } from '../writes';
 import { saveBackups } from './backups';
-import { listMembers, ROOT, withClient, type Access, type EtcdClient } from './etcd-client';
+import { accessWith, listMembers, ROOT, withClient, type Access } from './etcd-client';
 import { commandOf, writeUntilKill, type Form, type Opening, type Run } from './form';
 import { storeObjects } from './objects';
-
-/** The TTL of Events. A shorter lease could expire while the store is listed. */
-const LASTING_TTL_SECONDS = 3600;
 
 /** `keelson up`, with authentication on. A cluster that was stopped has Kubernetes objects. */
 export const UP: Form = {
@@ -22,15 +18,7 @@ export const UP: Form = {
 
 /** How etcd's clients reach each replica. */
 export function accessTo(cluster: ProcessCluster): readonly Access[] {
-  const read = (name: string): Buffer => readFileSync(join(cluster.dataDir, 'pki', name));
-  const credentials = {
-    rootCertificate: read('store-ca.crt'),
-    certChain: read('store-client.crt'),
-    privateKey: read('store-client.key'),
-  };
-  // gRPC sends the host as the server's name, which Node.js refuses for an IP address.
-  const named = endpointsOf(cluster).map((url) => url.replace('127.0.0.1', 'localhost'));
-  return named.map((hosts) => ({ hosts, credentials }));
+  return cluster.replicas().map(({ addresses }) => accessWith(cluster.dataDir, addresses[0] as string));
 }
 
 /** Kills the supervisor and all its processes at once. */
@@ -42,12 +30,12 @@ export async function killAll(cluster: ProcessCluster): Promise<void> {
 }
 
 async function write(run: Run): Promise<void> {
-  if (run.ending === 'stopped') await storeObjects(run);
+  if (run.ending === 'stopped') await foundWithObjects(run);
   await withReplicas(run, async (cluster) => {
     const access = accessTo(cluster)[0] as Access;
     await withClient(access, undefined, (client) => client.enableAuthentication());
     await withClient(access, ROOT, async (client) => {
-      await revokeShortLeases(client);
+      await client.revokeShortLeases();
       await fill(client, run.ending);
       if (run.ending === 'stopped') {
         const keelson = [`--data-dir=${cluster.dataDir}`];
@@ -58,6 +46,12 @@ async function write(run: Run): Promise<void> {
       }
     });
   });
+}
+
+async function foundWithObjects(run: Run): Promise<void> {
+  const options = { dataDir: join(run.folder, 'data'), command: commandOf(run.build) };
+  const cluster = await ProcessCluster.start([], options);
+  await storeObjects(cluster.kubectl(), run).finally(() => cluster.stop());
 }
 
 /** Runs the cluster without an API server, which would write keys of its own. */
@@ -76,20 +70,10 @@ async function withReplicas<T>(
   }
 }
 
-async function revokeShortLeases(client: EtcdClient): Promise<void> {
-  for (const { leaseId, ttlSeconds } of await client.leases()) {
-    if (ttlSeconds < LASTING_TTL_SECONDS) await client.revoke(leaseId);
-  }
-}
-
-function endpointsOf(cluster: ProcessCluster): readonly string[] {
-  return cluster.replicas().map(({ addresses }) => `https://${addresses[0]}`);
-}
-
 function etcdctlFlags(cluster: ProcessCluster): readonly string[] {
   const pki = join(cluster.dataDir, 'pki');
   return [
-    `--endpoints=${endpointsOf(cluster)[0]}`,
+    `--endpoints=https://${cluster.replicas()[0]?.addresses[0]}`,
     `--cacert=${join(pki, 'store-ca.crt')}`,
     `--cert=${join(pki, 'store-client.crt')}`,
     `--key=${join(pki, 'store-client.key')}`,

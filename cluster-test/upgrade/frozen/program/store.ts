@@ -10,15 +10,25 @@ import { fill } from '../writes';
 import { foundingOptions } from './founding';
 import type { LibraryForm } from './job';
 import { readerOf, writerOf } from './store-client';
+import { accessAt } from './store-users';
 
 /** A directory stores its peers' addresses, so these ports are fixed. No other test uses them. */
 const MEMBERS = { a: '127.0.0.1:17331', b: '127.0.0.1:17332', c: '127.0.0.1:17333' };
 const WEB_LOCK = 'held at the kill';
 const TYPED = { name: 'Ada', visits: 1, tags: ['grüße', null] };
 
+/** Restores a backup as each of the members. */
+export async function restoreMembers(file: string, { build, folder }: Run): Promise<void> {
+  const restoredAt = new Date();
+  for (const id of Object.keys(MEMBERS)) {
+    const options = { directory: join(folder, 'data', id), id, members: MEMBERS };
+    await libraryOf(build).restoreStore(file, options, { restoredAt });
+  }
+}
+
 /** Writes the run's data, and then closes the store or kills this process. */
 export async function writeStore(form: LibraryForm, run: Run): Promise<void> {
-  const stores = await openAll(form, run, true);
+  const stores = await openAll(form, run, form !== 'store-users');
   const store = stores.at(-1) as OpenedStore;
   await fill(writerOf(store), run.ending);
   if (isAtLeast(run.release, '0.6.0')) await store.values('/typed/').set('ada', TYPED);
@@ -38,21 +48,28 @@ export async function writeStore(form: LibraryForm, run: Run): Promise<void> {
 export async function listStore(form: LibraryForm, opening: Opening): Promise<readonly unknown[]> {
   const stores = await openAll(form, opening, false);
   const hasTypedValues = isAtLeast(opening.release, '0.6.0');
+  const addresses = form === 'store-users' ? Object.values(MEMBERS) : [];
   const listings: unknown[] = [];
-  for (const store of stores) {
+  for (const [index, store] of stores.entries()) {
     if (form === 'shared-store') await untilLocksAreFree(store);
     const typed = hasTypedValues ? await store.values('/typed/').get('ada') : undefined;
-    listings.push({ ...(await readListing(readerOf(store))), typed });
+    const address = addresses[index];
+    const access = address && (await accessAt(libraryOf(opening.build), address));
+    listings.push({ ...(await readListing(readerOf(store))), typed, access });
   }
   for (const store of stores) await store.put('/new', '');
   await Promise.all(stores.map((each) => each.close()));
   return listings;
 }
 
+function libraryOf(build: string): typeof Library {
+  const entry = join(build, 'dist', 'runtime', 'store-entry.js');
+  return createRequire(__filename)(entry) as typeof Library;
+}
+
 function openAll(form: LibraryForm, opening: Opening, bootstrap: boolean): Promise<OpenedStore[]> {
   const { build, folder } = opening;
-  const entry = join(build, 'dist', 'runtime', 'store-entry.js');
-  const { openStore } = createRequire(__filename)(entry) as typeof Library;
+  const { openStore } = libraryOf(build);
   const directory = join(folder, 'data');
   if (form === 'store') return Promise.all([openStore({ directory })]);
   if (form === 'shared-store') return Promise.all([openStore({ directory, shared: true })]);

@@ -13,7 +13,8 @@ import { hasUnfinishedDelete } from './unfinished-delete';
 
 /** Directories store their own path, so it says nothing about this machine. */
 const WORK = join(tmpdir(), 'keelson-frozen');
-const KILL_DELAYS_MS = [20, 10, 30, 5, 40, 15, 60, 2, 80, 25, 0, 120];
+/** A range delete reaches LevelDB after the overlay's 100 ms, and the stored index after 1 s. */
+const KILL_DELAYS_MS = [300, 200, 500, 150, 700];
 
 /** Writes the archive of a release's form, with a folder for each ending. */
 export async function freeze(release: Release, form: Form): Promise<void> {

@@ -3,32 +3,31 @@ import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Level } from 'level';
-import { hasSweeps, type Run } from '../forms/form';
-import { BULK_PREFIX } from '../writes';
+import { changeBounds, decodeChange } from '../../../../store/mvcc';
+import type { Run } from '../forms/form';
 
-/** Namespaces of store/legacy/records.ts. */
-const CURRENT_COLUMN = '\x10';
-const SWEEPS = '\x40';
-
-/** Whether a member's state still has keys of the delete, and a sweep if the release has those. */
-export async function hasUnfinishedDelete({ folder, release }: Run): Promise<boolean> {
+/** Whether a member's state ends with a range delete, which its next start must replay. */
+export async function hasUnfinishedDelete({ folder }: Run): Promise<boolean> {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   for (const file of files.filter((each) => basename(each) === 'CURRENT')) {
-    const keys = await readKeys(join(folder, dirname(file)));
-    const hasKeys = keys.some((key) => key.startsWith(CURRENT_COLUMN + BULK_PREFIX));
-    const isSweeping = keys.some((key) => key.startsWith(SWEEPS));
-    if (hasKeys && (isSweeping || !hasSweeps(release))) return true;
+    if ((await lastChangeKind(join(folder, dirname(file)))) === 'deleteRange') return true;
   }
   return false;
 }
 
 /** Reads a copy, because LevelDB writes whenever it opens. */
-async function readKeys(state: string): Promise<readonly string[]> {
+async function lastChangeKind(state: string): Promise<string | undefined> {
   const copy = mkdtempSync(join(tmpdir(), 'keelson-state-'));
   cpSync(state, copy, { recursive: true });
-  const level = new Level<Buffer, Buffer>(copy, { keyEncoding: 'buffer' });
+  const level = new Level<Uint8Array, Uint8Array>(copy, {
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+  });
   try {
-    return (await level.keys().all()).map((key) => key.toString('latin1'));
+    const [last] = await level
+      .iterator({ gte: changeBounds(0).start, reverse: true, limit: 1 })
+      .all();
+    return last && decodeChange(state, ...last).kind;
   } finally {
     await level.close();
     rmSync(copy, { recursive: true });
