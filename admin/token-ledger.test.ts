@@ -186,7 +186,7 @@ t.test('no token is issued without its record, and the error names the cause', a
     };
     return storeLedger(store as unknown as Store, context.clock);
   };
-  t.equal(await failing('STORE_NO_SPACE').admits('token', 1), true, 'at a full member of 0.9.0');
+  t.equal(await failing('STORE_NO_SPACE').admits('token', 1), true, 'without room for its record');
   await t.rejects(failing('STORE_NO_SPACE').record('token', 1), /Internal error.*STORE_NO_SPACE/);
   await t.rejects(failing('RAFT_NO_LEADER').admits('token', 1), /RAFT_NO_LEADER/);
 });

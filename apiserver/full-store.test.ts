@@ -15,12 +15,6 @@ const LEASES = '/apis/coordination.k8s.io/v1/namespaces/junk/leases';
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const ALARMS = [{ kind: 'noSpace', memberId: '0000000000000001' }] as const;
 
-/** A member of the last release rejects an exempt put too, while an obstacle keeps its format. */
-function refusalOf(exemption: QuotaExemption | undefined): Error {
-  const details = { obstacle: exemption && 'r2 is not connected' };
-  return storeError('STORE_NO_SPACE', quotaExceeded(ALARMS).message, { details });
-}
-
 async function setUp(t: Test, { withoutCache = false } = {}) {
   const clock = new ManualClock();
   const kv = new ModelKv({ clock });
@@ -29,7 +23,7 @@ async function setUp(t: Test, { withoutCache = false } = {}) {
   kv.optimisticPut = (...asked: Parameters<Kv['optimisticPut']>) =>
     (store.accepts?.some((each) => each === asked[3]?.quotaExemption) ?? true)
       ? put(...asked)
-      : Promise.reject(refusalOf(asked[3]?.quotaExemption));
+      : Promise.reject(quotaExceeded(ALARMS));
   const start = async () => {
     const api = new TestApi({ controllers: CONTROLLER_NAMES, withoutCache }, clock, kv);
     t.teardown(() => api.close());
@@ -174,7 +168,7 @@ t.test('a server starts on a full store, and its controllers run (S59)', async (
   const api = await start();
   await api.delete(`${CM}/owner`);
   await api.untilGone(`${CM}/dependent`);
-  t.match((await api.delete(JUNK)).json.message, /format 3, but r2 is not connected\. Delete its/);
+  t.match((await api.delete(JUNK)).json.message, /needs a write\. Delete its/);
   store.accepts = undefined;
   await api.until(async () => (await api.get(role)).status === 200);
 });

@@ -152,12 +152,10 @@ t.test('a request for a leaked value has it freed', async (t) => {
   t.equal((await api.post(SERVICES, service('a', numbered(11)))).status, 201);
 });
 
-t.test('a deletion leaves a claim on which a write of 0.9.0 relies', async (t) => {
+t.test('a deletion frees a claim that 0.9.0 has left marked', async (t) => {
   const api = await startTestApi(t);
   await storeClaim(api, 'a', 11, { 'keelson.dev/writes-in-flight': '1' });
   t.equal((await api.post(SERVICES, service('a', numbered(11)))).status, 201);
   await api.delete(`${SERVICES}/a`);
-  t.strictSame(await claimFaults(api.kv), ['leaked 30011']);
-  await pass(api, 11);
   t.strictSame(await claimFaults(api.kv), []);
 });

@@ -189,15 +189,6 @@ t.test('flags that others make ineffective are named', (t) => {
   t.end();
 });
 
-t.test('--hold-format fails before a command runs, and names the way back', async (t) => {
-  for (const command of ['up', 'serve', 'replica']) {
-    await t.rejects(
-      buildProgram().parseAsync([command, '--hold-format'], { from: 'user' }),
-      /--hold-format cannot be honoured.* --format etcd\), which 0.9.0 restores/,
-    );
-  }
-});
-
 t.test('failures are sentences; only bugs say that they are', (t) => {
   t.equal(describeFailure(new CommandError('So it is.')), 'So it is.');
   t.equal(describeFailure(storeError('STORE_STOPPED', 'It stopped')), 'It stopped');

@@ -76,8 +76,6 @@ export interface Membership {
 /** The storage format of a member's data directory. */
 export interface MemberFormat {
   readonly version: number;
-  /** Whether the member runs with `--hold-format`, as only one of 0.9.0 or older can. */
-  readonly isHeld: boolean;
-  /** The oldest keelson release that the member can go back to, such as `0.9.0`. */
+  /** The oldest keelson release that the member can go back to, such as `0.10.0`. */
   readonly oldestRelease: string;
 }

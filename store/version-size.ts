@@ -16,7 +16,7 @@ export interface SizesRequest {
   readonly isHistory: boolean;
   /** Skips newer versions of the key `range.start` in the history. 0 skips none. */
   readonly startRevision: number;
-  /** Leaves out all later changes. By default the latest, which is all that 0.9.0 reads. */
+  /** Leaves out all later changes. By default the latest. */
   readonly revision?: Revision | undefined;
 }
 

@@ -73,7 +73,7 @@ export async function publishAddresses(paths: DataPaths, cluster: ClusterFile): 
 
 /**
  * Whether a member responds from another directory. The identity lock does not show one that runs
- * without a supervisor, or one of the last release that runs on Node.js 20.
+ * without a supervisor.
  */
 async function runsElsewhere(
   paths: DataPaths,

@@ -1,6 +1,6 @@
 /**
- * Deletion while the store is over its quota (S27). Marking an object is a put, which a full store
- * accepts only in format 3 (S59), and an external etcd never.
+ * Deletion while the store is over its quota (S27). Marking an object is a put, which keelson's
+ * full store accepts (S59), but an external etcd does not.
  */
 import { hasCode } from '../../base/error';
 import type { KubernetesObject } from '../machinery/object';
@@ -24,11 +24,9 @@ export function cannotMark(
   marked: KubernetesObject,
   { cause }: ApiError,
 ): ApiError {
-  const obstacle = hasCode(cause, 'STORE_NO_SPACE') ? cause.details['obstacle'] : undefined;
-  const why = typeof obstacle === 'string' ? `, which needs storage format 3, but ${obstacle}` : '';
   return internalError(
     `Storage quota exceeded (NOSPACE alarm), and deleting ${definition.kind} ` +
-      `"${marked.metadata.name ?? ''}" needs a write${why}. ${remedy(definition, marked)}. ` +
+      `"${marked.metadata.name ?? ''}" needs a write. ${remedy(definition, marked)}. ` +
       'Writes resume seconds after enough is deleted, or after a restart with a larger quota',
     cause,
   );

@@ -38,7 +38,7 @@ export function quotaExemptionOf(update: Replacement): QuotaExemption | undefine
   return isLease && nextBytes <= NOTE_BYTES_MAX ? 'upkeep' : undefined;
 }
 
-/** Whether a write advances a deletion. Only that is worth the move to format 3, which is final. */
+/** Whether a write advances a deletion. */
 function advancesDeletion(previous: KubernetesObject, next: KubernetesObject): boolean {
   if (!isTerminating(next)) return false;
   const { deletionGracePeriodSeconds, finalizers = [] } = next.metadata;

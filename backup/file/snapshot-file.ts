@@ -24,7 +24,6 @@ import { CommandError } from '../../base/failure';
 import { replaceFile, syncFile } from '../../base/files/durable';
 import { pacedWriteback } from '../../base/files/writeback';
 import { isStoreError } from '../../store/errors';
-import { isLegacySnapshot } from '../../store/legacy';
 import { backupCheckOf, type BackupCheck } from './backup-check';
 import type { OnProgress } from './progress';
 
@@ -122,7 +121,7 @@ async function* snapshotBytes(
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const start = encodeHead(head, isLegacySnapshot(head.header) ? LEGACY_VERSION : VERSION);
+  const start = encodeHead(head, VERSION);
   const hash = createHash('sha256').update(start);
   yield start;
   for await (const piece of pieces) {

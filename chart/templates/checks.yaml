@@ -15,9 +15,6 @@
   {{- fail "auth.existingSecret requires auth.enabled" }}
 {{- end }}
 {{- range $flag, $value := .Values.settings }}
-  {{- if and (eq $flag "hold-format") (regexMatch "^(1|t|T|true|True|TRUE)$" (toString $value)) }}
-    {{- fail "settings.hold-format cannot be honoured: this release converts the data, and 0.9.0 then no longer opens it. Remove the setting to upgrade. The way back is a backup in etcd's format (etcdctl snapshot save), which 0.9.0 restores" }}
-  {{- end }}
   {{- if regexMatch "^(name|data-dir|self-heal|force-new-cluster|client-cert-auth|peer-cert-allowed-cn|peer-client-cert-auth|initial-cluster|initial-cluster-token|backup-.*|.*-(urls|file))$" $flag }}
     {{- fail (printf "settings.%s is not allowed: the chart manages the members, their URLs and their files" $flag) }}
   {{- end }}

@@ -4,16 +4,9 @@ import { InvalidArgumentError } from 'commander';
 import { pathProblem } from '../../base/arguments/paths';
 import { parseDurationMs } from '../../base/encoding/go-duration';
 import { isHexId } from '../../base/encoding/hex-id';
-import { CommandError } from '../../base/failure';
 import { parseAddress } from '../../base/node';
-import { heldFormatRefusal } from '../../base/releases';
 import type { NamedMember } from '../../setup/settings/options';
 import type { SortTarget } from '../../store';
-
-/** Rejects `--hold-format`, before its command does anything. */
-export function heldFormat(): never {
-  throw new CommandError(heldFormatRefusal('--hold-format'));
-}
 
 /** A whole number in a range. */
 export function wholeNumber(min: number, max: number): (text: string) => number {

@@ -1,6 +1,6 @@
 /**
  * Goal: members of the last release and of this one admit each other, accept each other's tokens
- * and forwarded calls, and keep the same state, whatever format the older ones have or hold.
+ * and forwarded calls, send each other snapshots, and keep the same state.
  * Method: `keelson etcd` with authentication, and with plaintext peers, which need a proof.
  */
 import { randomBytes } from 'node:crypto';
@@ -11,7 +11,6 @@ import { builtPath } from '../../base/node/package-info';
 import { connectStore } from '../../runtime/store-entry';
 import { waitFor } from '../fault-injection/harness/processes';
 import { planEtcdCluster, type EtcdMember } from '../launch/etcd-process';
-import { eventually } from '../launch/process-cluster';
 import { Workspace, type ProgramOptions } from '../launch/workspace';
 import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
 
@@ -147,91 +146,65 @@ t.test('tokens and forwarded calls work in every mix', { skip }, async (t) => {
   }
 });
 
-t.test(
-  'members that hold format 1 apply all that this release writes (S60)',
-  { skip },
-  async (t) => {
-    const released = releasedCommand(LAST_RELEASE);
-    const { members, start } = await plan(t, 3);
-    const [first, second, third] = members as Three;
-    const held = { flags: ['--hold-format'] };
-    const running = await Promise.all(members.map((member) => start(released, member, held)));
-    await enable(first);
-    const formatOf = async (member: EtcdMember) => {
-      await using store = connect(member);
-      await store.get('k');
-      return (await store.status()).format?.version;
-    };
-    await running[0]!.kill('SIGTERM');
-    const limits = ['--max-request-bytes=8000000', '--max-txn-ops=2000'];
-    const upgraded = await start(CURRENT, first, { flags: limits });
-    await expectSameState(t, members);
-    t.strictSame([await formatOf(first), await formatOf(second)], [5, 1]);
-
-    // This member misses the writes, and applies them to a state of format 1 when it returns.
-    await running[2]!.kill('SIGKILL');
-    await using store = connect(first);
-    await store.put('in a session', '');
-    t.equal(await formatOf(second), 2);
-    const puts = Array.from(
-      { length: 2_000 },
-      (_, i) => ({ kind: 'put', key: `many/${i}`, value: '' }) as const,
-    );
-    await store.txn({ success: puts });
-    await store.put('large', new Uint8Array(5_000_000));
-    t.equal(await formatOf(second), 4, 'its format tells what it holds');
-    await start(released, third, held);
-    await expectSameState(t, members);
-
-    await store.delete({ prefix: 'many/' });
-    await store.txn({ success: puts });
-    await store.put('many/last', '');
-    await store.delete({ prefix: 'many/' });
-    await upgraded.kill('SIGKILL');
-    await start(CURRENT, first);
-    await expectSameState(t, members);
-  },
-);
-
-t.test('a member joins the last release, and is rebuilt from it', { skip }, async (t) => {
+t.test('the last release applies all that this release writes (S60)', { skip }, async (t) => {
   const released = releasedCommand(LAST_RELEASE);
+  const { members, start } = await plan(t, 3);
+  const [first, , third] = members as Three;
+  const running = await Promise.all(members.map((member) => start(released, member)));
+  await enable(first);
+  await running[0]!.kill('SIGTERM');
+  const limits = ['--max-request-bytes=8000000', '--max-txn-ops=2000'];
+  const upgraded = await start(CURRENT, first, { flags: limits });
+  await expectSameState(t, members);
+
+  // This member misses the writes, and applies them when it returns.
+  await running[2]!.kill('SIGKILL');
+  await using store = connect(first);
+  const puts = Array.from(
+    { length: 2_000 },
+    (_, i) => ({ kind: 'put', key: `many/${i}`, value: '' }) as const,
+  );
+  await store.txn({ success: puts });
+  await store.put('large', new Uint8Array(5_000_000));
+  await start(released, third);
+  await expectSameState(t, members);
+
+  await store.delete({ prefix: 'many/' });
+  await store.txn({ success: puts });
+  await store.put('many/last', '');
+  await store.delete({ prefix: 'many/' });
+  await upgraded.kill('SIGKILL');
+  await start(CURRENT, first);
+  await expectSameState(t, members);
+});
+
+async function joinAndRebuild(t: Test, ofFounder: string, ofJoiner: string): Promise<void> {
   const { members, run, workspace } = await plan(t, 2);
   const [first, second] = members as Three;
-  await run(released, first, [first]).ready(() => post(first, 'kv/put', KEY));
+  await run(ofFounder, first, [first]).ready(() => post(first, 'kv/put', KEY));
   await enable(first);
   await fillBeyondLog(first);
   await asRoot(first, 'cluster/member/add', { peerURLs: [second.peerUrl] });
-  const joined = run(CURRENT, second, members, { flags: JOIN });
+  const joined = run(ofJoiner, second, members, { flags: JOIN });
   await joined.ready(() => asRoot(second, 'kv/put', KEY));
   await untilAllVote(first);
   await expectSameState(t, members);
 
   await joined.kill('SIGTERM');
   writeFileSync(join(workspace.directory, second.name, 'keelson/state/CURRENT-STATE'), 'rot');
-  await run(CURRENT, second).ready(() => asRoot(second, 'kv/put', KEY));
+  await run(ofJoiner, second).ready(() => asRoot(second, 'kv/put', KEY));
   await using store = connect(second);
   t.ok((await store.status()).rebuiltMs > 0);
   t.equal(await hashOf(second), await hashOf(first));
-});
+}
 
-t.test('a leader asks once to upgrade a member that needs a snapshot', { skip }, async (t) => {
-  const { members, run } = await plan(t, 2);
-  const [first, second] = members as Three;
-  const leader = run(CURRENT, first, [first]);
-  await leader.ready(() => post(first, 'kv/put', KEY));
-  await enable(first);
-  await fillBeyondLog(first);
-  await asRoot(first, 'cluster/member/add', { peerURLs: [second.peerUrl] });
-  const old = run(releasedCommand(LAST_RELEASE), second, members, { flags: JOIN });
-  const warning = /needs a snapshot that its release cannot read: upgrade it/g;
-  await eventually('the leader warns', () => leader.log.match(warning) !== null);
-  await old.kill('SIGTERM');
-  t.notMatch(leader.log, /send(ing)? a snapshot/);
-  await run(CURRENT, second, members, { flags: JOIN }).ready(() => asRoot(second, 'kv/put', KEY));
-  await untilAllVote(first);
-  await expectSameState(t, members);
-  t.equal(leader.log.match(warning)?.length, 1);
-});
+t.test('a member joins the last release, and is rebuilt from it', { skip }, (t) =>
+  joinAndRebuild(t, releasedCommand(LAST_RELEASE), CURRENT),
+);
+
+t.test('a member of the last release joins this one, and is rebuilt from it', { skip }, (t) =>
+  joinAndRebuild(t, CURRENT, releasedCommand(LAST_RELEASE)),
+);
 
 t.test('a member that has missed a new secret forms a quorum in every mix', { skip }, async (t) => {
   const released = releasedCommand(LAST_RELEASE);

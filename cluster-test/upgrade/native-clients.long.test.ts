@@ -81,13 +81,6 @@ for (const [name, packages] of [
     await using guest = await guests.openStore(options);
     await exercise(t, guest, host);
     await host.close();
-    // The last release cannot open today's storage format, so its guests need a current host.
-    if (hosts === current) {
-      const failure = { outcome: 'none', message: /unsupported layout version 5/ };
-      await t.rejects(guest.put('/keys/d', 'without a host'), failure);
-    }
-    await using successor = hosts === current ? await current.openStore(options) : undefined;
-    await successor?.ready();
     await guest.put('/keys/c', 'after the takeover');
     t.equal((await guest.count({ prefix: '/keys/' })).count, 2);
   });

@@ -2,7 +2,6 @@
  * Goal: the current `openStore` and client work with the store of the last release.
  * Method: both run in this process.
  */
-import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
@@ -11,6 +10,7 @@ import { connectStore, openStore } from '../../runtime/store-entry';
 import type * as Library from '../../runtime/store-entry';
 import { KEELSON } from '../launch/process-cluster';
 import { outputOf } from './command';
+import { unpack } from './frozen/archive';
 import { LAST_RELEASE, releaseFolder, whyUnavailable } from './release';
 
 const skip = whyUnavailable(LAST_RELEASE);
@@ -67,34 +67,36 @@ t.test('a sole store of the last release grows', { skip }, async (t) => {
   t.equal((await c.keepAliveLease(leaseId)).ttlSeconds, 9_000);
 });
 
-t.test('only a program of this release converts a directory (S60)', { skip }, async (t) => {
-  const released = releasedLibrary().openStore;
+t.test("each release opens the other one's directory and backup (S60)", { skip }, async (t) => {
+  const released = releasedLibrary();
   const root = t.testdir();
-  const directory = join(root, 'store');
-  const write = async (open: typeof openStore, count: number): Promise<void> => {
-    await using store = await open({ directory, shared: true });
+  const write = async (open: typeof openStore, name: string, count: number): Promise<void> => {
+    await using store = await open({ directory: join(root, name), shared: true });
     t.equal((await store.list({ prefix: 'key' })).keyValues.length, count);
     await store.put(`key${count}`, 'value');
   };
-  await write(released, 0);
-  await t.rejects(openStore({ directory, holdFormat: true }), /"holdFormat" cannot be honoured/);
+  await write(released.openStore, 'store', 0);
+  await write(openStore, 'store', 1);
+  await write(released.openStore, 'store', 2);
+  await write(openStore, 'store', 3);
+
+  const backup = join(root, 'backup');
+  await outputOf(KEELSON, 'snapshot', 'save', backup, `--data-dir=${join(root, 'store')}`);
+  await released.restoreStore(backup, { directory: join(root, 'restored') });
+  await write(released.openStore, 'restored', 4);
+});
+
+t.test('only a program converts its directory, and no command does (S60)', async (t) => {
+  const root = t.testdir();
+  await unpack('0.9.0-shared-store', root);
+  const directory = join(root, 'stopped', 'data');
   const inDirectory = `--data-dir=${directory}`;
-  t.match(await outputOf(KEELSON, 'kv', 'get', 'key0', inDirectory), 'value');
-  await t.rejects(
-    outputOf(KEELSON, 'kv', 'put', 'a', 'b', inDirectory),
-    /a command does not convert/,
-  );
+  const put = () => outputOf(KEELSON, 'kv', 'put', 'a', 'b', inDirectory);
+  t.match(await outputOf(KEELSON, 'kv', 'get', '/changed', inDirectory), 'third');
   await outputOf(KEELSON, 'verify', directory);
   await outputOf(KEELSON, 'snapshot', 'restore', directory, `--data-dir=${join(root, 'copy')}`);
-  await write(released, 1);
+  await t.rejects(put(), /a command does not convert/);
 
-  await write(openStore, 2);
-  await t.rejects(released({ directory }), /unsupported layout version 5/);
-  await write(openStore, 3);
-
-  const backup = join(root, 'way-back.db');
-  await outputOf(KEELSON, 'snapshot', 'save', '--format=etcd', backup, inDirectory);
-  rmSync(directory, { recursive: true });
-  await releasedLibrary().restoreStore(backup, { directory });
-  await write(released, 4);
+  await (await openStore({ directory, shared: true })).close();
+  await t.resolves(put());
 });

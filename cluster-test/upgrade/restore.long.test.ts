@@ -1,15 +1,11 @@
 /**
  * Goal: a restore of etcd's backup gives the same state in both releases.
  * Method: the last release and the current code each restore it, with and without its history.
- * The IDs differ, because they derive from a snapshot in the release's own format.
  */
 import { execFileSync } from 'node:child_process';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
 import { withStoppedMember } from '../../backup/offline/open-member';
-import type * as BackupFiles from '../../backup/read/backup-files';
-import { writeSnapshot } from '../../backup/test-support/small-backups';
 import { openCurrentLayout } from '../../store/legacy';
 import { StateStore } from '../../store/state';
 import { startEtcd } from '../launch/etcd-process';
@@ -17,7 +13,7 @@ import { KEELSON } from '../launch/process-cluster';
 import { missingPrograms } from '../launch/programs';
 import { outputOf } from './command';
 import { describeState } from './conversion/states';
-import { LAST_RELEASE, releasedCommand, releaseFolder, whyUnavailable } from './release';
+import { LAST_RELEASE, releasedCommand, whyUnavailable } from './release';
 
 t.setTimeout(600_000);
 
@@ -48,7 +44,7 @@ async function saveBackup(file: string): Promise<void> {
   }
 }
 
-/** What members compare and serve. A state of the last release is converted first. */
+/** What members compare and serve. A state in an older layout is converted first. */
 function stateOf(directory: string): Promise<object> {
   return withStoppedMember(directory, 'read', async (member) => {
     const engine = await openCurrentLayout(member.engines, member);
@@ -74,17 +70,5 @@ t.test(
       const released = await restore(releasedCommand(LAST_RELEASE), 'released', bump);
       t.strictSame(await restore(KEELSON, 'current', bump), released, `a bump of ${bump}`);
     }
-  },
-);
-
-t.test(
-  `a newer file does not fail the scheduled backups of ${LAST_RELEASE}`,
-  { skip: whyUnavailable(LAST_RELEASE) },
-  async (t) => {
-    const file = join(t.testdir(), 'backup');
-    await writeSnapshot(file);
-    const module = join(releaseFolder(LAST_RELEASE), 'dist/runtime/cluster/backups/backup-files');
-    const released = createRequire(__filename)(module) as typeof BackupFiles;
-    t.equal(await released.readBackup(file), undefined);
   },
 );

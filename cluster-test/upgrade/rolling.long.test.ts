@@ -2,12 +2,11 @@
  * Goal: a three-member cluster of the last release is upgraded one member at a time, under writes.
  * Method: after each replacement the new member leads, and in a long run every member in turn.
  * Current clients record a history, and the release's API server stays up as an old client.
- * Then a backup in etcd's format takes the cluster back.
+ * Then the last release runs the same directory again.
  *
  * `KEELSON_UPGRADE_MIB=420` adds a cluster with TLS and that much data, which goes from the last
  * release up. `--grep TLS` runs only that.
  */
-import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
@@ -87,16 +86,12 @@ async function upgradeUnderWrites(t: Test): Promise<void> {
     [null, null, null],
     'no member diverged and had its state rebuilt',
   );
-  const backup = join(t.testdir(), 'backup');
-  await outputOf(KEELSON, 'snapshot', 'save', '--format=etcd', backup, inDataDir);
   await cluster.stop();
   await stopUpgraded();
   for (const { lastEnd } of upgraded) t.equal(lastEnd?.how, 'exit code 0');
   await t.resolves(outputOf(KEELSON, 'verify', dataDir));
 
-  const restored = join(t.testdirName, 'restored');
-  await outputOf(old, 'snapshot', 'restore', backup, `--data-dir=${restored}`, '--replicas=1');
-  const back = await ProcessCluster.start([], { command: old, dataDir: restored });
+  const back = await ProcessCluster.start([], { command: old, dataDir });
   t.teardown(() => back.destroy());
   t.equal(await back.kubectl().ok(['get', 'configmaps', '-oname']), names, 'the way back (S60)');
 }

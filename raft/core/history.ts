@@ -48,7 +48,7 @@ export function findSplit(a: History, b: History): string | undefined {
 /**
  * Whether `other` has gone through so many terms that it has forgotten that of the last entry
  * which `own` has committed. Nothing then shows whether it has that entry. A member that does not
- * know that term's start either, as with a log of the last release, never had such a proof.
+ * know that term's start either, as with a log of 0.9.0 or older, never had such a proof.
  */
 export function isBeyondRecall(own: History, other: History): boolean {
   const recalls = ({ starts }: History): boolean =>

@@ -214,7 +214,7 @@ export class FoundingGate {
     if (stage === 'running') return `${name} has run before, and no leader has called`;
     const peers = this.#owner.transport().peers();
     const { address, reason } = peers.find(({ id }) => id === memberId) ?? {};
-    return `${name} at ${address} does not respond (${reason ?? 'it may run an older release'})`;
+    return `${name} at ${address} does not respond${reason === undefined ? '' : ` (${reason})`}`;
   }
 
   #answer(from: MemberId, { round }: Question): Answer {

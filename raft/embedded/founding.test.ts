@@ -77,17 +77,20 @@ t.test('a founder accepts only the agreed logs, before its table has any', async
   });
 });
 
-t.test('a founder that has never run follows the leader of an older release', async (t) => {
-  const cluster = new EmbeddedCluster('late');
-  // Such members have elected a leader without an agreement, as these do with one of their own.
-  for (const name of ['a', 'b']) {
-    await cluster.start(name);
-    await cluster.run(cluster.at(name).stop());
-    const disk = cluster.disks.get(name)!.of(cluster.simulator.process('operator'));
-    await cluster.run(writeAgreedLogs(disk, ['0000000000000099=0000000000000099']));
-    await cluster.start(name);
-  }
-  await cluster.run(cluster.at('a').propose('first'));
-  await cluster.start('c');
-  t.strictSame(await cluster.items('c'), ['first']);
-});
+t.test(
+  'a founder that has never run follows a leader that an older release has elected',
+  async (t) => {
+    const cluster = new EmbeddedCluster('late');
+    // Such members have elected a leader without an agreement, as these do with one of their own.
+    for (const name of ['a', 'b']) {
+      await cluster.start(name);
+      await cluster.run(cluster.at(name).stop());
+      const disk = cluster.disks.get(name)!.of(cluster.simulator.process('operator'));
+      await cluster.run(writeAgreedLogs(disk, ['0000000000000099=0000000000000099']));
+      await cluster.start(name);
+    }
+    await cluster.run(cluster.at('a').propose('first'));
+    await cluster.start('c');
+    t.strictSame(await cluster.items('c'), ['first']);
+  },
+);

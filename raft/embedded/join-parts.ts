@@ -33,8 +33,6 @@ import { decodeValue, encodeValue } from './value-codec';
 
 /** The format of entries. It differs from the store's, so that the two never talk. */
 const SCHEMA = 1001;
-/** Tells peers that this member reports its outcomes (R96), and takes snapshots of format 2. */
-const SCHEMA_MAX = 1003;
 
 /** What a running member holds. */
 export interface Parts extends StateParts {
@@ -217,7 +215,6 @@ function createTransport(
     },
     isMutuallyAuthenticated,
     storeSchema: SCHEMA,
-    storeSchemaMax: SCHEMA_MAX,
     snapshotStream: options.snapshotStream ?? {},
     reconnectMaxMs: settings.electionTimeoutTicks * settings.tickMs,
     clock,

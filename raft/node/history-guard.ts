@@ -79,7 +79,6 @@ export class HistoryGuard {
     const heard = history === undefined ? this.#heard.get(message.from) : { history };
     if (heard !== undefined) this.#compareIfDue(message.from, heard);
     if (this.#hasStopped) return false;
-    // This needs no summary, which a peer of the last release does not send.
     const lost = this.#options.core.lostStateShownBy(message);
     if (lost?.kind === 'own') throw oldCopyError(lost.evidence);
     if (lost !== undefined) this.onSplit(message.from, lost.evidence);

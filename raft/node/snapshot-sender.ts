@@ -28,8 +28,6 @@ export interface SnapshotSenderOptions {
   readonly onFailed: (id: MemberId) => void;
 }
 
-const TOO_OLD_WARNING_INTERVAL_MS = 60_000;
-
 /** Sends snapshots while this member leads. */
 export class SnapshotSender {
   /** The member has received the snapshot at `index`, or did not need it. */
@@ -41,8 +39,6 @@ export class SnapshotSender {
   readonly #indexes = new Map<MemberId, Index>();
   /** The members that get fallbacks until one is delivered. */
   readonly #fallbacks = new Set<MemberId>();
-  /** When each member was last reported as too old for a snapshot. */
-  readonly #warnedMs = new Map<MemberId, number>();
   readonly #runs = new Set<Promise<void>>();
   #term = 0 as Term;
   #isStopped = false;
@@ -76,7 +72,6 @@ export class SnapshotSender {
   keepOnly(isWanted: (id: MemberId) => boolean): void {
     this.#line = this.#line.filter(isWanted);
     for (const id of this.#fallbacks) if (!isWanted(id)) this.#fallbacks.delete(id);
-    for (const id of this.#warnedMs.keys()) if (!isWanted(id)) this.#warnedMs.delete(id);
     for (const [id, controller] of this.#active) if (!isWanted(id)) controller.abort();
   }
 
@@ -103,28 +98,17 @@ export class SnapshotSender {
   }
 
   async #send(id: MemberId, term: Term, signal: AbortSignal): Promise<void> {
-    const { transport, clock, logger, retryMs, onFailed } = this.#options;
-    if (transport.isTooOldForSnapshots?.(id) === true) this.#warnTooOld(id);
-    else {
-      const result = await this.#attempt(id, term, signal);
-      if (result.kind === 'delivered') {
-        this.#fallbacks.delete(id);
-        this.onDelivered(id, this.indexFor(id));
-      }
-      if (result.kind === 'delivered' || isAborted(signal)) return;
-      mark('snapshot not delivered');
-      logger.warn('failed to send a snapshot', { peer: id, cause: result.reason });
+    const { clock, logger, retryMs, onFailed } = this.#options;
+    const result = await this.#attempt(id, term, signal);
+    if (result.kind === 'delivered') {
+      this.#fallbacks.delete(id);
+      this.onDelivered(id, this.indexFor(id));
     }
+    if (result.kind === 'delivered' || isAborted(signal)) return;
+    mark('snapshot not delivered');
+    logger.warn('failed to send a snapshot', { peer: id, cause: result.reason });
     await delay(clock, retryMs, signal);
     if (!isAborted(signal)) onFailed(id);
-  }
-
-  #warnTooOld(id: MemberId): void {
-    const { clock, logger } = this.#options;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - (this.#warnedMs.get(id) ?? -Infinity) < TOO_OLD_WARNING_INTERVAL_MS) return;
-    this.#warnedMs.set(id, nowMs);
-    logger.warn('a member needs a snapshot that its release cannot read: upgrade it', { peer: id });
   }
 
   async #attempt(id: MemberId, term: Term, signal: AbortSignal): Promise<SnapshotSendResult> {

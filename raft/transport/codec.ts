@@ -30,7 +30,6 @@ export interface Hello {
   readonly logId: string;
   readonly incarnation: number;
   readonly storeSchema: number;
-  readonly storeSchemaMax?: number;
   /** The sender's listen address, for a peer that does not know it yet; may be empty. */
   readonly address: string;
   /** Where the sender serves clients; absent if it does so at its address. */

@@ -75,8 +75,6 @@ export interface KnownPeer {
   readonly name: string;
   logId: string | undefined;
   incarnation: number;
-  /** The newest layout of a state that it reads, by its last hello. */
-  storeSchemaMax?: number | undefined;
   /** Called with the log id when it is first seen, and after each restart of the peer (R66). */
   readonly onFirstContact?: (logId: string, incarnation: number) => void;
 }
@@ -170,7 +168,6 @@ export interface OwnSide extends ClientUrlExchange {
   readonly runs?: Runs | undefined;
   readonly histories?: Histories | undefined;
   readonly storeSchema: number;
-  readonly storeSchemaMax?: number | undefined;
   readonly keys?: KeyExchange | undefined;
   /** Without it, a hello needs no proof. */
   readonly admission?: PeerAdmission | undefined;
@@ -197,7 +194,6 @@ export function helloTo(peerId: string, own: OwnSide): Hello {
     logId: own.identity.logId,
     incarnation: own.identity.incarnation,
     storeSchema: own.storeSchema,
-    ...(own.storeSchemaMax !== undefined && { storeSchemaMax: own.storeSchemaMax }),
     address: own.currentAddress?.() ?? own.address,
     ...(own.formerClusters && { formerClusterIds: own.formerClusters.ids() }),
     ...(own.foundings && { founding: own.foundings.announce() }),
@@ -279,7 +275,6 @@ export function checkHello(
   const isNews = peer.logId === undefined || peer.incarnation < hello.incarnation;
   peer.logId = hello.logId;
   peer.incarnation = hello.incarnation;
-  peer.storeSchemaMax = hello.storeSchemaMax;
   own.runs?.onAccepted(hello);
   own.admission?.onAccepted(hello);
   own.formerClusters?.learn(hello.formerClusterIds ?? []);
@@ -320,7 +315,7 @@ function checkCluster(hello: Hello, own: OwnSide): Refusal | undefined {
     return refuse(CLOSE_CODES.cluster, 'cluster ID mismatch', hello.clusterId);
   }
   // After the cluster: a member of a replaced one must stop, and a stranger needs no upgrade.
-  const tooFar = releaseObjection(hello, own.runs !== undefined);
+  const tooFar = releaseObjection(hello.release);
   if (tooFar !== undefined) {
     return { code: CLOSE_CODES.version, message: `Peer handshake rejected: ${tooFar}` };
   }

@@ -20,17 +20,11 @@ const CLUSTER_ID = '00000000000000c1';
 
 const fromHex = (hex: string): Uint8Array => Buffer.from(hex, 'hex');
 
-/** What the builds of these releases send to `OWN`. */
-const HELLO_OF = {
-  '0.8.0': fromHex(
-    '0d8cc3c0c01001180121c10000000000000029010000000000008031ffffffffffffffff3901000000000000' +
-      '00400148015203623a3158048a01021001',
-  ),
-  '0.9.0': fromHex(
-    '0d55c2a0791001180121c10000000000000029010000000000008031ffffffffffffffff3901000000000000' +
-      '00400148015203623a3158048a010210019201070880d095ffbc31',
-  ),
-};
+/** What 0.9.0 sends to `OWN`. */
+const UNNUMBERED = fromHex(
+  '0d55c2a0791001180121c10000000000000029010000000000008031ffffffffffffffff3901000000000000' +
+    '00400148015203623a3158048a010210019201070880d095ffbc31',
+);
 
 function rejectionOf(name: string): CloseReason {
   const message =
@@ -40,7 +34,7 @@ function rejectionOf(name: string): CloseReason {
 }
 
 function numbered(release: number): Uint8Array {
-  return encodeHello({ ...decodeHello(HELLO_OF['0.9.0']), release });
+  return encodeHello({ ...decodeHello(UNNUMBERED), release });
 }
 
 async function setUp(changes: Partial<PeerTransportOptions> = {}) {
@@ -90,12 +84,11 @@ async function setUp(changes: Partial<PeerTransportOptions> = {}) {
 t.test('a peer that dials is admitted only from a neighbouring release (N13)', async (t) => {
   for (const protocol of ['raft', 'snapshot'] as const) {
     const { greet, contacts } = await setUp();
-    t.strictSame(await greet(HELLO_OF['0.8.0'], protocol), rejectionOf('0.8 or older'));
+    t.strictSame(await greet(UNNUMBERED, protocol), rejectionOf('0.9 or older'));
     for (const release of [RELEASE_NUMBER - 2, RELEASE_NUMBER + 2]) {
       t.strictSame(await greet(numbered(release), protocol), rejectionOf(`0.${release}`));
     }
     t.strictSame(contacts, [], 'no log of a rejected peer is recorded');
-    t.equal(await greet(HELLO_OF['0.9.0'], protocol), RELEASE_NUMBER);
     for (const release of [RELEASE_NUMBER - 1, RELEASE_NUMBER, RELEASE_NUMBER + 1]) {
       t.equal(await greet(numbered(release), protocol), RELEASE_NUMBER);
     }
@@ -106,12 +99,12 @@ t.test('a peer that is dialled is rejected too, and that is logged once a minute
   const { simulator, peer, logged, contacts, greet } = await setUp();
   const closes: CloseReason[] = [];
   await peer.listen('b:1', (link) => ({
-    onFrame: () => link.send(HELLO_OF['0.8.0']),
+    onFrame: () => link.send(UNNUMBERED),
     onClose: (reason) => closes.push(reason),
   }));
   await simulator.runFor(30_000);
-  await greet(HELLO_OF['0.8.0']);
-  const rejection = rejectionOf('0.8 or older');
+  await greet(UNNUMBERED);
+  const rejection = rejectionOf('0.9 or older');
   t.ok(closes.length > 100);
   t.match(closes.at(-1), rejection);
   t.strictSame(contacts, []);
@@ -126,8 +119,8 @@ t.test('the rejection is logged also after the peer has asked for a credential',
     onClose: () => undefined,
   }));
   await simulator.runFor(5_000);
-  await greet(HELLO_OF['0.8.0']);
-  t.strictSame(logged, [UNDIALLED, rejectionOf('0.8 or older').message]);
+  await greet(UNNUMBERED);
+  t.strictSame(logged, [UNDIALLED, rejectionOf('0.9 or older').message]);
 });
 
 t.test('a member logs why a later release rejects it', async (t) => {
@@ -143,19 +136,19 @@ t.test('a member logs why a later release rejects it', async (t) => {
 
 t.test('an unlisted peer is rejected for its release', async (t) => {
   const { greet, logged } = await setUp({ peers: [] });
-  const rejection = rejectionOf('0.8 or older');
-  t.strictSame(await greet(HELLO_OF['0.8.0']), rejection);
+  const rejection = rejectionOf('0.9 or older');
+  t.strictSame(await greet(UNNUMBERED), rejection);
   t.strictSame(logged, [rejection.message]);
 });
 
 t.test('a member of a replaced cluster is dismissed, whatever its release', async (t) => {
   const formerClusters = { ids: () => [CLUSTER_ID], learn: () => undefined };
   const { greet } = await setUp({ formerClusters });
-  t.match(await greet(HELLO_OF['0.8.0']), { code: CLOSE_CODES.removedMember });
+  t.match(await greet(UNNUMBERED), { code: CLOSE_CODES.removedMember });
 });
 
-t.test("a program's own transport expects no run, since its peers send none", async (t) => {
+t.test("a program's own transport checks the release too", async (t) => {
   const { greet } = await setUp({ runs: undefined });
-  t.equal(await greet(HELLO_OF['0.8.0']), RELEASE_NUMBER);
-  t.match(await greet(numbered(RELEASE_NUMBER + 2)), { code: CLOSE_CODES.version });
+  t.strictSame(await greet(UNNUMBERED), rejectionOf('0.9 or older'));
+  t.equal(await greet(numbered(RELEASE_NUMBER - 1)), RELEASE_NUMBER);
 });

@@ -48,10 +48,6 @@ export interface PeerTransportOptions
   readonly isMutuallyAuthenticated: boolean;
   /** Version of the store's records. Peers with a different one are rejected. */
   readonly storeSchema: number;
-  /** The newest layout of a state that this member reads. */
-  readonly storeSchemaMax?: number;
-  /** The layout of its snapshots. A peer that reads only older ones gets none. */
-  readonly snapshotSchema?: number;
   /** The longest wait before dialling again; at most the minimum election timeout (N8). */
   readonly reconnectMaxMs: number;
   /** Default {@link DEFAULT_SNAPSHOT_STREAM}, value by value. */
@@ -190,11 +186,6 @@ export class PeerTransport implements Transport {
   ): Promise<SnapshotSendResult> {
     if (this.#streams === undefined) return { kind: 'failed', reason: 'the transport is closed' };
     return this.#streams.send(to, term, snapshot, signal);
-  }
-
-  isTooOldForSnapshots(id: MemberId): boolean {
-    const readSchema = this.#peers.get(id)?.known.storeSchemaMax ?? Infinity;
-    return readSchema < (this.#options.snapshotSchema ?? 0);
   }
 
   exclude(id: MemberId, reason: string): void {

@@ -83,8 +83,6 @@ export interface Transport {
   send(messages: readonly Message[]): void;
   /** @internal Closes the links to a peer with another history, and tells it why (R72). */
   exclude?(id: MemberId, reason: string): void;
-  /** @internal Whether a peer's release is too old to read this member's snapshots. */
-  isTooOldForSnapshots?(id: MemberId): boolean;
   /** @internal The incomplete frames that have advanced since the last call (N8). */
   pollTransit?(): readonly FrameInTransit[];
   peers(): readonly PeerStatus[];

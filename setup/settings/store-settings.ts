@@ -39,11 +39,6 @@ export const DATA_SETTINGS = {
     kind: 'interval',
     help: 'how often idle watches of the store get a progress notification (default: 5s)',
   },
-  holdFormat: {
-    kind: 'switch',
-    help: 'fails the start, since this release converts the storage format',
-    format: 'heldFormat',
-  },
   selfHeal: {
     kind: 'switch',
     help: 'let a replica that has lost its data replace itself, if the others have a quorum',

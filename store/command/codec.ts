@@ -14,7 +14,6 @@ type ProtoBody = proto.Command['body'];
 /** What a decoded command has only if its bytes do. */
 type Additions = { -readonly [Name in keyof CommandOrigin]: CommandOrigin[Name] } & {
   isQuotaExempt?: true;
-  isLarge?: true;
 };
 
 const entryPool = bytePool();
@@ -38,15 +37,11 @@ export function encodeCommandPooled(
 /** Decodes from `start` on; throws a `RangeError` for anything this version does not know. */
 export function decodeCommand(bytes: Uint8Array, start = 0): Command {
   const options = { start, rejectsUnknownFields };
-  const { requestId, body, caller, writeId, isQuotaExempt, isLarge } = proto.Command.decode(
-    bytes,
-    options,
-  );
+  const { requestId, body, caller, writeId, isQuotaExempt } = proto.Command.decode(bytes, options);
   const command: Command & Additions = commandOf(requestId, body);
   if (caller) command.caller = caller;
   if (writeId) command.writeId = writeId;
   if (isQuotaExempt === true) command.isQuotaExempt = true;
-  if (isLarge === true) command.isLarge = true;
   return command;
 }
 
@@ -56,8 +51,7 @@ function commandToProto(
   { caller, writeId }: CommandOrigin,
 ): Given<proto.Command> {
   const isQuotaExempt = body.kind === 'txn' ? body.isQuotaExempt : undefined;
-  const isLarge = body.kind === 'txn' ? body.isLarge : undefined;
-  return { requestId, body: bodyToProto(body), caller, writeId, isQuotaExempt, isLarge };
+  return { requestId, body: bodyToProto(body), caller, writeId, isQuotaExempt };
 }
 
 function bodyToProto(body: CommandBody): Given<ProtoBody> {

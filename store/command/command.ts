@@ -50,8 +50,6 @@ export type CommandBody =
       readonly txn: Txn;
       /** Passes the `noSpace` alarm (S59). */
       readonly isQuotaExempt?: true;
-      /** Marks a transaction beyond the default limits. No verdict depends on it (S25). */
-      readonly isLarge?: true;
     }
   /** Only sets the compact revision. The compactor removes the records later. */
   | { readonly kind: 'compact'; readonly revision: Revision }

@@ -1,36 +1,15 @@
-/** Reads a snapshot stream of layouts 1 to 4 into a state, or into a stream, of today's layout. */
+/** Reads a snapshot stream of layouts 1 to 4 into a stream of today's layout. */
 import type { KvEngine } from '../engine';
-import { SCHEMA_VERSION } from '../mvcc';
-import {
-  checkOrigin,
-  decodeSnapshotHeader,
-  putOwnRecords,
-  StateImport,
-  StateStore,
-  type OpenedIndex,
-  type SnapshotHeader,
-  type StateImportOptions,
-} from '../state';
-import { isLegacySnapshot, LegacySnapshotCheck } from './snapshot-check';
+import { putOwnRecords, StateStore } from '../state';
+import { LegacySnapshotCheck } from './snapshot-check';
 import { StateWriter } from './state-writer';
 
 const PIECE_BYTES = 1024 * 1024;
-
-/** Receives a stream of records into an empty engine. See `StateImport`. */
-export interface RecordsImport extends Pick<StateImport, 'header' | 'write' | 'idle'> {
-  /** An old stream is not in the order of revisions, so it builds no index. */
-  finish(): Promise<OpenedIndex | undefined>;
-}
 
 /** A stream of today's format, which can be read many times. */
 export interface UpgradedSnapshot {
   readonly header: Uint8Array;
   readonly pieces: () => AsyncIterable<Uint8Array>;
-}
-
-/** The import for a stream of any release. Throws as the constructor of `StateImport` does. */
-export function importRecords(options: StateImportOptions): RecordsImport {
-  return isLegacySnapshot(options.header) ? new LegacyImport(options) : new StateImport(options);
 }
 
 /**
@@ -44,13 +23,18 @@ export async function upgradeSnapshot(
   },
   scratch: KvEngine,
 ): Promise<UpgradedSnapshot> {
-  const { clusterId } = decodeSnapshotHeader('a snapshot', old.header);
-  const sink = new LegacyImport({ engine: scratch, clusterId, header: old.header });
+  const check = new LegacySnapshotCheck(old.header);
+  const { clusterId } = check.header;
+  const writer = new StateWriter(scratch);
   try {
-    for await (const piece of old.pieces) await sink.write(piece);
-    await sink.finish();
+    for await (const piece of old.pieces) {
+      for (const entry of check.take(piece)) writer.add(entry, entry.change);
+      await writer.bulk.startWrite();
+    }
+    check.finish();
+    await writer.finish(check.translator, clusterId, putOwnRecords);
   } finally {
-    await sink.idle();
+    await writer.bulk.idle();
   }
   const state = await StateStore.open({ engine: scratch, clusterId });
   const first = state.export('backup');
@@ -68,32 +52,5 @@ async function* piecesOf(state: StateStore): AsyncGenerator<Uint8Array> {
     }
   } finally {
     source.close();
-  }
-}
-
-class LegacyImport implements RecordsImport {
-  readonly header: SnapshotHeader;
-  readonly #check: LegacySnapshotCheck;
-  readonly #writer: StateWriter;
-
-  constructor({ engine, clusterId, header, tuning }: StateImportOptions) {
-    this.#check = new LegacySnapshotCheck(header);
-    this.header = this.#check.header;
-    checkOrigin({ ...this.header, schema: SCHEMA_VERSION }, clusterId);
-    this.#writer = new StateWriter(engine, tuning);
-  }
-
-  async write(piece: Uint8Array): Promise<void> {
-    for (const entry of this.#check.take(piece)) this.#writer.add(entry, entry.change);
-    await this.#writer.bulk.startWrite();
-  }
-
-  idle(): Promise<void> {
-    return this.#writer.bulk.idle();
-  }
-
-  async finish(): Promise<undefined> {
-    this.#check.finish();
-    await this.#writer.finish(this.#check.translator, this.header.clusterId, putOwnRecords);
   }
 }

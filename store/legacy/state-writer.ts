@@ -25,7 +25,7 @@ export class StateWriter {
   readonly #engine: KvEngine;
   readonly #writer = new RecordWriter();
 
-  constructor(engine: KvEngine, tuning: StoreTuning | undefined) {
+  constructor(engine: KvEngine, tuning?: StoreTuning) {
     this.#engine = engine;
     this.bulk = new BulkWriter(engine, tuning);
   }

@@ -7,7 +7,6 @@ import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import { isMeantToVote } from '../member-id';
 import { ClientMemory } from '../client-memory';
 import { memoryBudget } from '../memory-budget';
-import { SCHEMA_VERSION } from '../mvcc';
 import { KvServer } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
@@ -133,8 +132,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     onUnreachable: (id) => assembled.messagesLost(id),
     isMutuallyAuthenticated: config.isMutuallyAuthenticated ?? false,
     storeSchema: HELLO_SCHEMA,
-    storeSchemaMax: SCHEMA_VERSION,
-    snapshotSchema: SCHEMA_VERSION,
     reconnectMaxMs: electionTimeoutMs,
     clock,
     random: random.fork('transport'),

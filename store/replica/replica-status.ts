@@ -47,7 +47,7 @@ export async function memberStatus(
     alarms: state.current.alarms(),
     rebuiltMs,
     undeleteFromMs: state.current.retainer.reachMs(),
-    format: { version: SCHEMA_VERSION, isHeld: false, oldestRelease: OLDEST_RELEASE },
+    format: { version: SCHEMA_VERSION, oldestRelease: OLDEST_RELEASE },
     founding: {
       logs,
       conflicts: foundings.conflicts(),

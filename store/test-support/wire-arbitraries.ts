@@ -238,7 +238,7 @@ export const serverBody = fc.oneof(
   }),
   fc.record({
     kind: kind('session'),
-    session: fc.option(fc.record({ sessionId: fc.nat(), token: fc.nat() }), { nil: undefined }),
+    session: fc.record({ sessionId: fc.nat(), token: fc.nat() }),
   }),
   fc.record({ kind: kind('failure'), failure }),
   fc.record({ kind: kind('get'), revision, keyValue: optionalPair }),

@@ -4,14 +4,9 @@ import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { storeError } from '../errors';
 import type { LeaseClocks, LeaseList, LeaseRenewal, LeaseTimeToLive } from '../kv';
 import { listedBytes } from '../lease';
-import { STORE_LIMITS } from '../limits';
-import { WIRE_LIMITS } from './flow-control';
 import type { ClientBody, ServerBody } from './messages';
 import type { LeaseKeysOptions, RenewalOptions, ServedLeases } from './server/watch-source';
 
-/** For a client of the last release. Leaves room for the next key and the other fields. */
-const PAGE_BYTES_MAX = WIRE_LIMITS.answerBytesMax - 2 * STORE_LIMITS.keyBytesMax;
-/** For a client that accepts parts. */
 const KEYS_BYTES_MAX = 256 * 1024 * 1024;
 
 const TOO_MANY_KEYS =
@@ -26,11 +21,10 @@ export type LeaseBody = Extract<
   }
 >;
 
-/** Serves a lease request on the replica. With `acceptsParts`, all keys come from one read. */
+/** Serves a lease request on the replica. All keys come from one read. */
 export function callLease(
   store: ServedLeases & { readonly atLeader: ServedLeases },
   body: LeaseBody,
-  acceptsParts: boolean,
 ): Promise<ServerBody> {
   const clocks = body.atLeader ? store.atLeader : store;
   switch (body.kind) {
@@ -41,7 +35,7 @@ export function callLease(
         .then((kept) => ({ kind: 'lease', leaseId, ...kept }));
     }
     case 'leaseTimeToLive':
-      return timeToLive(clocks, body, acceptsParts);
+      return timeToLive(clocks, body);
     case 'leaseList':
       return clocks.leaseList().then((list) => ({ kind: 'leaseList', list }));
     default:
@@ -52,17 +46,13 @@ export function callLease(
 async function timeToLive(
   clocks: ServedLeases,
   body: Extract<LeaseBody, { readonly kind: 'leaseTimeToLive' }>,
-  acceptsParts: boolean,
 ): Promise<ServerBody> {
   const { leaseId, withKeys, keysFrom, firstOutside, kind } = body;
-  const bytesMax = acceptsParts ? KEYS_BYTES_MAX : PAGE_BYTES_MAX;
-  const page = keysFrom && { from: keysFrom, bytesMax };
+  const page = keysFrom && { from: keysFrom, bytesMax: KEYS_BYTES_MAX };
   const lease = await clocks.leaseTimeToLive(leaseId, { withKeys, page, firstOutside });
   const bytes = lease.keys.reduce((sum, key) => sum + listedBytes(key), 0);
-  const nextKey = page !== undefined && bytes > page.bytesMax ? lease.keys.at(-1) : undefined;
-  if (nextKey === undefined) return { kind, lease };
-  if (acceptsParts) throw storeError('STORE_ANSWER_TOO_LARGE', TOO_MANY_KEYS);
-  return { kind, lease: { ...lease, keys: lease.keys.slice(0, -1) }, nextKey };
+  if (bytes > KEYS_BYTES_MAX) throw storeError('STORE_ANSWER_TOO_LARGE', TOO_MANY_KEYS);
+  return { kind, lease };
 }
 
 /** Sends a request, and resolves with a response of the expected kind. */
@@ -99,16 +89,7 @@ export class WireLeases implements LeaseClocks {
   ): Promise<LeaseTimeToLive> {
     const body = { kind: 'leaseTimeToLive', leaseId, withKeys, atLeader: this.#atLeader } as const;
     const wanted = firstOutside ? { firstOutside } : { keysFrom: EMPTY_BYTES };
-    const first = await this.#ask({ ...body, ...wanted }, body.kind);
-    let { keys } = first.lease;
-    // Only a member of the last release responds in pages.
-    for (let page = first; page.nextKey !== undefined;) {
-      const keysFrom = page.nextKey;
-      page = await this.#ask({ ...body, keysFrom }, body.kind);
-      if (page.lease.remainingSeconds < 0) return page.lease;
-      keys = keys.concat(page.lease.keys);
-    }
-    return { ...first.lease, keys };
+    return (await this.#ask({ ...body, ...wanted }, body.kind)).lease;
   }
 
   async leaseList(): Promise<LeaseList> {

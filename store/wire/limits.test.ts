@@ -7,9 +7,10 @@ import { utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Link } from '../../base/ports/network';
 import { MessageBuffer } from '../../base/protobuf';
+import { RELEASE_NUMBER } from '../../base/releases';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { ClientMemory } from '../client-memory';
-import type { KeyValue, OperationResult, OptimisticResult, Revision, WatchEvent } from '../kv';
+import type { KeyValue, OptimisticResult, Revision, WatchEvent } from '../kv';
 import { double, World } from '../test-support/wire-world';
 import { ClientConnection, type ClientConnectionOwner } from './client/client-connection';
 import { writeClientMessage } from './codec/client-codec';
@@ -87,7 +88,9 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
       const world = new World('request bytes');
       const { kv } = await world.store();
       const done: OptimisticResult = { succeeded: true, revision: NONE, previous: undefined };
-      const openSession = () => Promise.resolve(undefined);
+      const session = { sessionId: 1, token: 1 };
+      const writeId = { ...session, sequence: 1, firstPending: 1 };
+      const openSession = () => Promise.resolve(session);
       await world.serve(
         'a',
         double(kv, { openSession, optimisticPut: () => Promise.resolve(done) }),
@@ -100,7 +103,7 @@ const ROWS: Readonly<Record<keyof typeof WIRE_LIMITS, Row>> = {
         leaseId: NO_ID,
       });
       const value = valueFor(bytes, (writer, each) =>
-        writeClientMessage(writer, 1, put(each), { timeoutMs: 10_000 }),
+        writeClientMessage(writer, 1, put(each), { writeId, timeoutMs: 10_000 }),
       );
       return said(world.run(world.client(['a']).optimisticPut(KEY, value, NONE)));
     },
@@ -165,18 +168,6 @@ for (const [name, { largest, use, above }] of Object.entries(ROWS)) {
     t.match(await use(largest + 1), above);
   });
 }
-
-t.test('a vast response for a client without parts is rejected unencoded', async (t) => {
-  const keyValues = [pairOf(new Uint8Array(4 * 1024 * 1024))];
-  const vast: OperationResult = { kind: 'range', more: false, count: 1, keyValues };
-  // 4 GB, were it to be encoded.
-  const results = Array<OperationResult>(1_000).fill(vast);
-  const txn = () => Promise.resolve({ revision: NONE, succeeded: true, results });
-  const { link, connection } = await connected({ txn });
-  connection.onFrame(frameOf({ kind: 'txn', txn: { compare: [], success: [], failure: [] } }));
-  await turn();
-  t.match(link.failure(), /^Response too large/);
-});
 
 t.test('responses wait for a full link, and keep their order', async (t) => {
   const { link, connection } = await connected({ currentRevision: () => Promise.resolve(NONE) });
@@ -308,7 +299,8 @@ function turn(): Promise<void> {
 /** A frame with `count` copies of the message. */
 function frameOf(body: ClientBody, count = 1): Uint8Array {
   const writer = new MessageBuffer();
-  for (let id = 1; id <= count; id++) writeClientMessage(writer, id, body);
+  for (let id = 1; id <= count; id++)
+    writeClientMessage(writer, id, body, { release: RELEASE_NUMBER });
   return writer.take();
 }
 

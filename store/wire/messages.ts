@@ -202,21 +202,15 @@ export type ServerBody =
       readonly release?: number;
       /** What a member without data waits for. */
       readonly waitReason?: string;
-      /** What it serves on this port. Clients of the last release check all of these. */
-      readonly hasSessions?: boolean;
+      /** What it serves on this port. */
       readonly takesLogin?: boolean;
       readonly hasTurns?: boolean;
-      readonly hasClaims?: boolean;
-      readonly hasSizes?: boolean;
-      readonly hasLoad?: boolean;
-      readonly hasRetained?: boolean;
       readonly logMarks?: readonly string[];
       readonly electionTimeoutMs?: number;
       readonly leaderView?: LeaderView;
     }
   | { readonly kind: 'health'; readonly hasLeader: boolean; readonly leaderView?: LeaderView }
-  /** Without a session from a replica of the last release whose cluster is still in format 1. */
-  | { readonly kind: 'session'; readonly session: Session | undefined }
+  | { readonly kind: 'session'; readonly session: Session }
   | { readonly kind: 'failure'; readonly failure: WireFailure }
   | {
       readonly kind: 'get';
@@ -261,7 +255,6 @@ export type ServerBody =
   | {
       readonly kind: 'leaseTimeToLive';
       readonly lease: LeaseTimeToLive;
-      readonly nextKey?: Uint8Array;
     }
   | { readonly kind: 'leaseList'; readonly list: LeaseList }
   | { readonly kind: 'status'; readonly status: MemberStatus }

@@ -13,13 +13,12 @@ import { readClientFrame, writeClientMessage } from './codec/client-codec';
 import { readServerFrame, writeServerMessage } from './codec/server-codec';
 import type { ClientMessage, ServerBody } from './messages';
 
-/** The hello of 0.8.0, and byte for byte that of 0.9.0. */
+/** The hello of 0.9.0. */
 const UNNUMBERED_HELLO =
   '0a391237080111a43db7fa521b282d19adc5f7f7a7fdfff32001280130f4033a0b080111adc5f7f7a7fdfff3' +
   '400148015001d00501f80501a00601';
-/** What a client of 0.7.0 sends after a conflict, and a list of 0.1.0. */
-const OLD_TURN = '0a110807f2010c0a042f762f6e12042f762f6e';
-const OLD_LIST = '0a1a08061a160a060a0103120104120608091001180a180b20012801';
+/** Requests of a client that names no release. */
+const TURN = '0a110807f2010c0a042f762f6e12042f762f6e';
 const GET = '0a0a080812060a042f762f6e';
 
 const KEY = utf8('k');
@@ -39,14 +38,13 @@ function helloOf(release: number): Uint8Array {
   return serverFrame(0, { ...hello!.body, release } as ServerBody);
 }
 
-/** A replica that knows the probe, or closes the link at it. Returns the messages that it gets. */
-async function scriptedReplica(world: World, name: string, hello: Uint8Array, knowsProbe = false) {
+/** A replica that sends `hello`. Returns the messages that it gets. */
+async function scriptedReplica(world: World, name: string, hello: Uint8Array) {
   const received: ClientMessage[] = [];
   const process = world.simulator.process(name);
   await world.network.of(process).listen(`${name}:1`, (link) => {
     link.send(hello);
     const respond = ({ id, body }: ClientMessage): void => {
-      if (body.kind === 'leaseGrants' && !knowsProbe) link.close(1002, 'malformed frame');
       if (body.kind === 'ping') link.send(serverFrame(id, { kind: 'pong' }));
       if (body.kind === 'currentRevision') {
         link.send(serverFrame(id, { kind: 'revision', revision: 7 as Revision }));
@@ -109,22 +107,19 @@ t.test('a replica that is too old or too new fails reads, writes and watches', a
     const asker = world.simulator.process('status');
     const edges = { network: world.network.of(asker), clock: asker.clock };
     t.match(await world.run(askEndpoint(edges, 'a:1', PROMPTLY_MS)), { reason: message });
-    const requests = received.filter(({ body }) => !['leaseGrants', 'ping'].includes(body.kind));
-    t.strictSame(requests, [], 'it gets no request');
+    t.strictSame(received, [], 'it gets no request');
   }
 });
 
 t.test('a client uses a replica of a neighbouring release, and names its own once', async (t) => {
-  for (const [hello, kinds] of [
-    [Buffer.from(UNNUMBERED_HELLO, 'hex'), ['leaseGrants', 'ping', 'currentRevision']],
-    [helloOf(RELEASE_NUMBER + 1), ['currentRevision']],
-  ] as const) {
+  for (const neighbour of [RELEASE_NUMBER - 1, RELEASE_NUMBER + 1]) {
     const world = new World('neighbour');
-    const { received } = await scriptedReplica(world, 'a', hello, true);
-    t.equal(await world.run(world.client(['a']).currentRevision()), 7);
+    const { received } = await scriptedReplica(world, 'a', helloOf(neighbour));
+    const client = world.client(['a']);
+    for (let i = 0; i < 2; i++) t.equal(await world.run(client.currentRevision()), 7);
     t.strictSame(
-      received.map(({ body, release }) => [body.kind, release]),
-      kinds.map((kind, i) => [kind, i === 0 ? RELEASE_NUMBER : undefined]),
+      received.map(({ release }) => release),
+      [RELEASE_NUMBER, undefined],
     );
   }
 });
@@ -151,9 +146,10 @@ t.test(
   },
 );
 
-t.test('a replica rejects a client from the first request that shows its age', async (t) => {
-  t.match(await responsesTo([OLD_LIST]), [failure(UPGRADE_CLIENT)]);
-  const [turn, get] = await responsesTo([OLD_TURN, GET]);
+t.test('a replica rejects every request of a client that names no release', async (t) => {
+  const message = /keelson is 0\.9 or older, which does not work .* Upgrade the client's/;
+  t.match(await responsesTo([GET, GET]), [failure(message), failure(message)]);
+  const [turn, get] = await responsesTo([TURN, GET]);
   t.match(turn, { kind: 'turn', isGranted: false }, 'that client would wait for ever otherwise');
   t.match(get, failure(UPGRADE_CLIENT));
 });
@@ -161,6 +157,7 @@ t.test('a replica rejects a client from the first request that shows its age', a
 t.test('a replica serves only the neighbours of its release (S80)', async (t) => {
   t.match(await responsesTo([getOf(RELEASE_NUMBER - 2)]), [failure(UPGRADE_CLIENT)]);
   t.match(await responsesTo([getOf(RELEASE_NUMBER + 2)]), [failure(UPGRADE_CLUSTER)]);
-  t.match(await responsesTo([getOf(RELEASE_NUMBER + 1)]), [{ kind: 'get' }]);
-  t.match(await responsesTo([GET]), [{ kind: 'get' }], 'the last release names none');
+  for (const neighbour of [RELEASE_NUMBER - 1, RELEASE_NUMBER + 1]) {
+    t.match(await responsesTo([getOf(neighbour), GET]), [{ kind: 'get' }, { kind: 'get' }]);
+  }
 });

@@ -4,13 +4,10 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Link, Network } from '../../base/ports/network';
-import { MessageBuffer } from '../../base/protobuf';
-import { ClientMemory } from '../client-memory';
 import { startCluster } from '../client/values/test-support';
 import type { KeyValue, Operation, Revision, Txn, TxnResult } from '../kv';
 import { withLocalKeys } from '../replica/leases/leader-leases';
-import { double, tap, World } from '../test-support/wire-world';
-import { readClientFrame, writeClientMessage } from './codec/client-codec';
+import { double, World } from '../test-support/wire-world';
 import { readServerFrame } from './codec/server-codec';
 import { loneShare } from '../test-support/etcd-member';
 import { joinResult, PART_BYTES, splitResult, type ResultPart } from './result-parts';
@@ -55,23 +52,6 @@ async function filled(name: string, count: number) {
   for (let i = 0; i < count; i++) await world.run(kv.txn(txnOf(putOf(`${i}`, Buffer.alloc(MIB)))));
   await world.serve('a', kv);
   return { world, kv };
-}
-
-/** Names no release, like a client of the last one. */
-function asLastRelease(own: Network): Network {
-  const dial: Network['dial'] = (...given) => {
-    const link = own.dial(...given);
-    const send = link.send.bind(link);
-    link.send = (frame) => {
-      const buffer = new MessageBuffer();
-      for (const { id, body, ...fields } of readClientFrame(frame)) {
-        writeClientMessage(buffer, id, body, { ...fields, release: undefined });
-      }
-      return send(buffer.take());
-    };
-    return link;
-  };
-  return { listen: (...given) => own.listen(...given), dial };
 }
 
 /** Delivers one frame a second. With `partsMax`, each link breaks after so many parts. */
@@ -236,30 +216,6 @@ t.test('a write whose result was dropped is repeated under its id', async (t) =>
   ]);
 });
 
-t.test(
-  'a client of the last release is never told that an applied write was rejected',
-  async (t) => {
-    const world = new World(t.name);
-    const { kv } = await world.store();
-    let applied = 0;
-    const txn: ServedStore['txn'] = () => {
-      applied += 1;
-      return Promise.resolve(deletionOf([pairOf('k', MIB)]));
-    };
-    await world.serve('a', double(kv, { txn }), {
-      memory: new ClientMemory({ bytesMax: 8 * MIB }),
-    });
-    const old = world.client(['a'], asLastRelease);
-    await world.run(old.grantLease(100));
-    world.network.clog('a', 'client1');
-    const all = Promise.all(Array.from({ length: 8 }, () => old.txn(TAKE_ALL)));
-    await world.simulator.runFor(100);
-    world.network.heal();
-    await world.run(all);
-    t.equal(applied, 8, 'no result was dropped, which that release takes for a rejection');
-  },
-);
-
 t.test('the keys of a lease are those of one revision', async (t) => {
   const world = new World(t.name);
   const { kv } = await world.store();
@@ -283,10 +239,6 @@ t.test('the keys of a lease are those of one revision', async (t) => {
   const lease = await world.run(world.client(['a']).leaseTimeToLive(leaseId, { withKeys: true }));
   t.equal(lease.keys.length, count);
   t.equal(lease.revision, kv.localRevision());
-
-  const old = world.client(['a'], asLastRelease);
-  const paged = await world.run(old.leaseTimeToLive(leaseId, { withKeys: true }));
-  t.equal(paged.keys.length, count - 1, 'a client of the last release still gets pages');
 });
 
 t.test('the keys of a lease name the revision at which they were read', async (t) => {
@@ -314,18 +266,4 @@ t.test('a lease with too many keys for one result is an error', async (t) => {
   await world.serve('a', double(kv, { leaseTimeToLive: () => Promise.resolve(lease) }));
   const asking = world.client(['a']).leaseTimeToLive(NO_ID, { withKeys: true });
   await t.rejects(world.run(asking), { code: 'STORE_ANSWER_TOO_LARGE', message: /iterate/ });
-});
-
-t.test('a client of the last release gets no parts', async (t) => {
-  const { world, kv } = await filled(t.name, 18);
-  let parts = 0;
-  const count = (frame: Uint8Array): void => void (parts += Number(hasPart(frame)));
-  const client = world.client(['a'], (own) => asLastRelease(tap(own, count)));
-  const range = { start: utf8('8'), end: undefined };
-  const few = txnOf({ kind: 'deleteRange', range, withPrevious: true });
-  t.equal(previousOf(await world.run(client.txn(few))).length, 2);
-  const tooLarge = { code: 'STORE_ANSWER_TOO_LARGE', outcome: 'unknown' };
-  await t.rejects(world.run(client.txn(TAKE_ALL)), tooLarge);
-  t.equal((await world.run(kv.count(ALL))).count, 0, 'as the error says, the write may stand');
-  t.equal(parts, 0);
 });

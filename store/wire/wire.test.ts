@@ -27,14 +27,16 @@ function never<T>(): Promise<T> {
 }
 
 t.test(
-  'without sessions, a write that got no response is unknown, and an unsent one moves on',
+  'without a session, a write that got no response is unknown, and an unsent one moves on',
   async (t) => {
     const world = new World('unknown');
     const { kv } = await world.store();
     let received = 0;
+    let expired = 0;
     const silent = double(kv, {
-      openSession: () => Promise.resolve(undefined),
       optimisticPut: () => {
+        // After two sessions have expired under it, the write goes without one.
+        if (expired++ < 2) return Promise.reject(storeError('STORE_SESSION_EXPIRED', 'Expired'));
         received += 1;
         return never<OptimisticResult>();
       },

@@ -97,10 +97,6 @@ t.test('the handle leaves an API server that is killed, paused or cut off', asyn
   await never;
 });
 
-t.test('holdFormat fails, and names the way back', async (t) => {
-  await t.rejects(startCluster({ holdFormat: true }), /"holdFormat" cannot .* 0.9.0 restores/);
-});
-
 t.test('a cluster starts whole if another program takes the port of a replica', async (t) => {
   const folder = t.testdir();
   t.intercept(process, 'env', { value: { ...process.env, TMPDIR: folder } });

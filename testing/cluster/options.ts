@@ -1,12 +1,11 @@
 /** The options of `startCluster`. */
-import { BOOLEAN, checkFields, oneOf, STRING } from '../../base/arguments/check-fields';
+import { checkFields, oneOf, STRING } from '../../base/arguments/check-fields';
 import {
   offeredBy,
   rulesOf,
   type GivenOptions,
   type OfferedBy,
 } from '../../base/arguments/settings';
-import { heldFormatRefusal } from '../../base/releases';
 import { API_SETTINGS } from '../../setup/settings/settings';
 import { API_OPTION_RULES, checkRequirements, type ApiOptions } from '../options';
 
@@ -19,8 +18,6 @@ export interface ClusterOptions
   readonly apiservers?: number;
   /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
   readonly dataDir?: string;
-  /** `true` throws before anything changes, since this release converts the storage format. */
-  readonly holdFormat?: boolean;
 }
 
 const API_SERVERS_MAX = 16;
@@ -35,14 +32,10 @@ export function checkClusterOptions(given: ClusterOptions): ClusterOptions {
         Number.isInteger(value) && Number(value) >= 1 && Number(value) <= API_SERVERS_MAX,
     },
     dataDir: STRING,
-    holdFormat: BOOLEAN,
     ...rulesOf(offeredBy(API_SETTINGS, 'cluster')),
     ...API_OPTION_RULES,
   });
   checkRequirements('startCluster', options);
-  if (options.holdFormat === true) {
-    throw new TypeError(`startCluster: ${heldFormatRefusal('"holdFormat"')}`);
-  }
   // Pod rules need the option too, and reach every API server.
   if (options.enableFaults === true && !options.workloads && (options.apiservers ?? 1) > 1) {
     throw new TypeError('startCluster: "enableFaults" requires a single API server');

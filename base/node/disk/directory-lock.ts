@@ -2,7 +2,7 @@
  * An exclusive lock on a directory that ends with the process, however it ends. It has two guards:
  * a kernel lock on the file `lock`, which also names the holder, and a local socket named after the
  * directory's device and inode. The socket is all that a system without the addon and `flock` has;
- * it does not hold across network namespaces, or against a last release that runs on Node.js 20.
+ * it does not hold across network namespaces.
  *
  * Linux: a socket in the abstract namespace, which is atomic and leaves no file. Elsewhere (macOS):
  * a socket file in the directory for temporary files; one that accepts no connection is stale and

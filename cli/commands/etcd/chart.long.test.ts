@@ -135,7 +135,6 @@ t.test('a bad value fails with its name', async (t) => {
     'settings: { initial-cluster-state: old }': '/settings/initial-cluster-state',
     'nodeSelector: { version: 1.10 }': 'nodeSelector.version must be in quotes',
     'podAnnotations: { a: [b] }': '/podAnnotations/a',
-    'settings: { hold-format: true }': 'settings.hold-format cannot be honoured',
     'settings: { force-new-cluster: true }': 'settings.force-new-cluster is not allowed',
   })) {
     t.match(await render(`image: k:1\n${values}`), { exitCode: 1, stderr: message }, values);

@@ -33,7 +33,6 @@ export const ETCD_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'force-new-cluster': "start a cluster of one from this member's data, after a lost quorum",
   'heartbeat-interval': "milliseconds between the leader's heartbeats",
   help: 'print this help',
-  'hold-format': 'fails the start, since this release converts the storage format (not in etcd)',
   'initial-advertise-peer-urls': 'URLs at which peers reach this member, for its first start',
   'initial-cluster': 'all members at the first start, as NAME=PEER_URL separated by commas',
   'initial-cluster-state': 'new to found a cluster, or existing to join one',

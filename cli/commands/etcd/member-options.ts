@@ -1,7 +1,6 @@
 /** Translates etcd's settings into the options of a member, with etcd's checks. */
 import { parseDurationNanos } from '../../../base/encoding/go-duration';
 import { CommandError } from '../../../base/failure';
-import { heldFormatRefusal } from '../../../base/releases';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
 import type { EtcdMemberOptions } from '../../../runtime/etcd/member/start-member';
 import type { LogOptions, DataOptions } from '../../../setup/settings/options';
@@ -34,9 +33,6 @@ export interface TranslatedSettings {
 /** Throws a `CommandError` that names a rejected or invalid setting. */
 export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
   const { flags, isFromFile, unread, fileWarnings = [] } = given;
-  if (flags.bool('hold-format') === true) {
-    throw new CommandError(heldFormatRefusal('--hold-format'));
-  }
   const unmet = flags.unmet('rejected');
   // Discovery matters only at the first start.
   const discovery = unmet.filter((flag) => flag.startsWith('--discovery'));

@@ -106,18 +106,6 @@ t.test('no flag is taken for a misspelling of another', (t) => {
   t.end();
 });
 
-t.test('--hold-format fails, even beside a configuration file', (t) => {
-  const beside = (text: string, line: string, variables = {}) =>
-    translate(`--config-file ${fileWith(text)} ${line}`, variables);
-  const refusal = /--hold-format cannot be honoured.* --format etcd\), which 0.9.0 restores/;
-  t.throws(() => translate('--hold-format'), refusal);
-  t.strictSame(beside('hold-format: false', '--hold-format=false').unused, []);
-  t.throws(() => beside('hold-format: false', '--hold-format'), refusal);
-  t.throws(() => beside('name: a', '', { ETCD_HOLD_FORMAT: 'true' }), refusal);
-  t.throws(() => beside('hold-format: true', '--hold-format=false'), refusal);
-  t.end();
-});
-
 t.test("kubeadm's arguments are accepted", (t) => {
   const { options, unused } = translate(KUBEADM);
   t.has(options, {
@@ -158,7 +146,7 @@ t.test('every honoured setting changes the options', (t) => {
   for (const [name, type] of Object.entries(MEMBER_FLAGS.honoured)) {
     // These count only without files.
     if (/auto-tls|self-signed/.test(name)) continue;
-    if (['help', 'version', 'config-file', 'hold-format'].includes(name)) continue;
+    if (['help', 'version', 'config-file'].includes(name)) continue;
     const usual = values[name.endsWith('-duration') ? 'duration' : type];
     const value = special[name] ?? (name.endsWith('-urls') ? 'https://h:7' : usual);
     t.notSame(of(`${base} --${name}=${value}`), of(base), name);

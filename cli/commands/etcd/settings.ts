@@ -53,8 +53,6 @@ export const ETCD_SETTINGS: Readonly<Record<string, FlagRow>> = {
   'force-new-cluster': honoured('bool'),
   'heartbeat-interval': honoured('int', '100'),
   help: honoured('bool'),
-  // Not in etcd.
-  'hold-format': honoured('bool'),
   'initial-advertise-peer-urls': honoured('string'),
   'initial-cluster': honoured('string'),
   'initial-cluster-state': honoured('string', 'new'),

@@ -27,9 +27,6 @@ const NAMES = Object.keys(ETCD_SETTINGS).filter((name) => name !== 'help' && nam
 /** Backup scripts often set `ETCD_BACKUP_DIR` and the like, which etcd ignores. */
 const NAMES_WITH_VARIABLE = NAMES.filter((name) => !name.includes('backup'));
 
-/** A flag that applies even beside a configuration file: a format upgrade cannot be undone. */
-const HOLD = 'hold-format';
-
 /** The root password of Bitnami's image. It has no flag, and applies beside a config file too. */
 const ROOT_PASSWORD = 'ETCD_ROOT_PASSWORD';
 
@@ -50,10 +47,8 @@ export function readSettings(args: readonly string[], environment: Environment):
     const { readConfigFile } = require('./config-file') as typeof import('./config-file');
     const { flags: fromFile, unknownKeys, warnings: fileWarnings } = readConfigFile(file);
     const replaced = [...NAMES.filter((name) => flags.has(name)).map(flagOf), ...variables];
-    const read = ['config-file', HOLD].flatMap((name) => [flagOf(name), variableOf(name)]);
+    const read = [flagOf('config-file'), variableOf('config-file')];
     const unread = replaced.filter((each) => !read.includes(each));
-    const hold = flags.text(HOLD) ?? environment[variableOf(HOLD)] ?? '';
-    if (hold !== '' && fromFile.bool(HOLD) !== true) fromFile.add(HOLD, hold, flagOf(HOLD));
     unread.push(...unknownKeys);
     return { flags: fromFile, isFromFile: true, unread, fileWarnings, rootPassword };
   }

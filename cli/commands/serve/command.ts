@@ -40,7 +40,7 @@ export function registerServe(program: Command): void {
     Replica: flagsOf(REPLICA_NETWORK_SETTINGS),
     'Remembered settings': flagsOf(FORGET_SETTINGS),
     Backups: flagsOf(BACKUP_SETTINGS),
-    'Quota, history and format': flagsOf(DATA_SETTINGS),
+    'Quota and history': flagsOf(DATA_SETTINGS),
     ...apiOptionGroups(),
     Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),
   });

@@ -16,10 +16,6 @@ import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import type { Revision } from '../../../store/kv';
 import { Replica } from '../../../store/replica';
 import { StateImport, StateStore } from '../../../store/state';
-import {
-  decodeSnapshotHeader,
-  encodeSnapshotHeader,
-} from '../../../store/state/snapshot/snapshot-format';
 import { Bench, CLUSTER, CONF, put } from '../../../store/state/test-support';
 import {
   readClusterFile,
@@ -108,15 +104,6 @@ t.test('a snapshot with padding, as 0.6.0 sent it to etcdctl, is as good', async
     writeFileSync(path, damaged);
     t.match(await check(path), /corrupt at byte/, `bit at ${at}`);
   }
-});
-
-t.test('only a file with an old layout has the version that 0.9.0 reads', async (t) => {
-  const { path } = await snapshotFile(t);
-  const file = await openSnapshotFile(path);
-  t.equal(file.version, 3);
-  const header = encodeSnapshotHeader({ ...decodeSnapshotHeader(path, file.header), schema: 4 });
-  await writeSnapshotFile(path, { ...file, header }, readState(file));
-  t.equal((await openSnapshotFile(path)).version, 1);
 });
 
 t.test('a transfer that breaks leaves nothing that looks whole', async (t) => {

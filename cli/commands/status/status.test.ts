@@ -93,16 +93,16 @@ t.test('replicas with the same backups share a line', (t) => {
 });
 
 t.test('members with the same format share a line (S60)', (t) => {
-  const format = { version: 2, isHeld: true, oldestRelease: '0.3.0' };
+  const format = { version: 5, oldestRelease: '0.10.0' };
   const rows = [
     { name: 'r1', format },
-    { name: 'r2', format: { ...format, isHeld: false } },
+    { name: 'r2', format: { version: 6, oldestRelease: '0.12.0' } },
     { name: 'r3', format },
     { name: 'rebuilding', format: null },
   ];
   t.strictSame(formatLines(rows), [
-    'Format of r1, r3: 2, held; opens with keelson 0.3.0 or newer',
-    'Format of r2: 2; opens with keelson 0.3.0 or newer',
+    'Format of r1, r3: 5; opens with keelson 0.10.0 or newer',
+    'Format of r2: 6; opens with keelson 0.12.0 or newer',
   ]);
   t.end();
 });

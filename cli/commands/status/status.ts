@@ -140,9 +140,8 @@ export function formatLines(
   return groupedLines('Format', rows, ({ format }) => format && describeFormat(format));
 }
 
-/** Only a member of 0.9.0 can hold its format. */
-function describeFormat({ version, isHeld, oldestRelease }: MemberFormat): string {
-  return `${version}${isHeld ? ', held' : ''}; opens with keelson ${oldestRelease} or newer`;
+function describeFormat({ version, oldestRelease }: MemberFormat): string {
+  return `${version}; opens with keelson ${oldestRelease} or newer`;
 }
 
 /** How far back `keelson undelete` reaches, on the member that it would ask: one with a leader. */

@@ -50,7 +50,7 @@ export function registerUp(program: Command): void {
     'In memory': memoryOptions(),
     'Remembered settings': flagsOf(FORGET_SETTINGS),
     Backups: flagsOf(BACKUP_SETTINGS),
-    'Quota, history and format': flagsOf(DATA_SETTINGS),
+    'Quota and history': flagsOf(DATA_SETTINGS),
     ...apiOptionGroups(),
     'External etcd': flagsOf(STORAGE_SETTINGS),
     Logging: flagsOf({ ...LOG_SETTINGS, ...SLOW_SETTINGS }),

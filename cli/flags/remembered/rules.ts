@@ -16,9 +16,7 @@ import {
   SLOW_SETTINGS,
 } from '../../../setup/settings/store-settings';
 
-const STORE: Settings = Object.fromEntries(
-  Object.entries({ ...DATA_SETTINGS, ...SLOW_SETTINGS }).filter(([name]) => name !== 'holdFormat'),
-);
+const STORE: Settings = { ...DATA_SETTINGS, ...SLOW_SETTINGS };
 const SHARED = { ...STORE, ...API_SETTINGS, ...LOG_SETTINGS };
 const { replicas, apiservers, port } = UP_SETTINGS;
 

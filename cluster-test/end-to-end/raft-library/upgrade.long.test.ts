@@ -93,23 +93,3 @@ t.test(`members are upgraded from ${LAST_RELEASE} under load`, { skip }, async (
   for (const id of ['b', 'c', 'd']) await upgrade(id);
   for (const id of ids) t.notMatch(await cluster.call(id, 'log'), /disagree|failed to take/);
 });
-
-t.test(`a member of ${LAST_RELEASE} with "holdFormat" follows and leads`, { skip }, async (t) => {
-  const old = releaseFolder(LAST_RELEASE);
-  const cluster = await declare(t);
-  for (const id of FOUNDERS) await cluster.start(id);
-  await cluster.call('a', 'propose', { count: 1, alias: true });
-  for (const id of FOUNDERS) await cluster.call(id, 'snapshot');
-
-  await cluster.declare('d');
-  await cluster.start('d', { join: true, holdFormat: true }, old);
-  await cluster.call('a', 'addMember', 'd', cluster.addresses['d']!);
-  t.ok(await cluster.call('d', 'isShared'), 'it installs a snapshot of format 2');
-  await t.rejects(cluster.call('d', 'snapshot'), /"holdFormat" is set/);
-  await cluster.call('a', 'transferLeadership', 'd');
-  t.equal(await cluster.call('b', 'propose', { count: 1 }), 2);
-
-  await cluster.start('d', { bootstrap: false });
-  t.equal(await cluster.call('d', 'size'), 2);
-  await t.resolves(cluster.call('d', 'snapshot'));
-});

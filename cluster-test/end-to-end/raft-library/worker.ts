@@ -19,8 +19,6 @@ export interface WorkerStart {
   readonly options: Omit<Library.StartRaftNodeOptions, keyof Library.RaftStateMachine> & {
     /** The initial state has one counter this many times. */
     readonly counters?: number;
-    /** Only the last release takes it. */
-    readonly holdFormat?: boolean;
   };
 }
 

@@ -3,6 +3,7 @@
  *
  * Each line of `golden-bytes.jsonl` is `[format, hex, value]`, as a release wrote it. Add
  * lines for new fields. A line that has to change means that old logs or members no longer work.
+ * One that ends with `"retired"` has a field that is no longer sent, and that a reader skips.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -78,15 +79,17 @@ function stringify(message: unknown): string {
 const GOLDEN = readFileSync(join(__dirname, 'golden-bytes.jsonl'), 'utf8')
   .trim()
   .split('\n')
-  .map((line) => parse(line) as [format: string, hex: string, value: never]);
+  .map((line) => parse(line) as [format: string, hex: string, value: never, retired?: string]);
 
 const ID = 'fedcba9876543210' as MemberId;
 const requestId = { memberId: ID, incarnation: 1, counter: 1 };
 
 t.test('every format writes and reads the bytes of the released version', (t) => {
-  for (const [name, hex, value] of GOLDEN) {
+  for (const [name, hex, value, retired] of GOLDEN) {
     const format = FORMATS[name]!;
-    t.equal(toHex(format.encode(value)), hex, name);
+    const encoded = format.encode(value);
+    if (retired === undefined) t.equal(toHex(encoded), hex, name);
+    else t.strictSame(parse(stringify(format.decode!(encoded))), value, name);
     if (format.decode) t.strictSame(parse(stringify(format.decode(fromHex(hex)))), value, name);
   }
   t.end();

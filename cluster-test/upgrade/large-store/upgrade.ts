@@ -177,13 +177,13 @@ async function expectData(t: Test, scene: Scene): Promise<void> {
   );
   for (const endpoint of await store.endpointStatus()) {
     if (!endpoint.reachable) throw new Error(`${endpoint.address}: ${endpoint.reason}`);
-    const { name: member, databaseBytes, rebuiltMs, format, alarms } = endpoint.status;
+    const { name: member, databaseBytes, rebuiltMs, alarms } = endpoint.status;
     const reportedMib = Math.round(databaseBytes / MIB);
     t.ok(reportedMib >= mib, `${member} reports ${reportedMib} MiB`);
     t.strictSame(
-      { rebuiltMs, version: format?.version, alarms },
-      { rebuiltMs: 0, version: 5, alarms: [] },
-      `${member} was not rebuilt, has no alarm, and is converted`,
+      { rebuiltMs, alarms },
+      { rebuiltMs: 0, alarms: [] },
+      `${member} was not rebuilt, and has no alarm`,
     );
   }
 }

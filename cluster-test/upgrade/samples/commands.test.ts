@@ -25,7 +25,7 @@ t.test('a sample shares a server only if it cannot affect the next', (t) => {
 });
 
 t.test('a sample about members keeps all its replicas', (t) => {
-  t.equal(upFlagsOf(['keelson up --hold-format', 'keelson status']), '');
+  t.equal(upFlagsOf(['keelson up --self-heal', 'keelson status']), '');
   t.equal(upFlagsOf(['keelson up --controllers=']), '--replicas 1');
   t.end();
 });

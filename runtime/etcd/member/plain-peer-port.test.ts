@@ -45,7 +45,7 @@ t.test("a healing needs root's password, which does not undo a removal (S89)", a
     return client;
   };
   const stranger = connect({ isHealing: true });
-  // A member of 0.9.0 does not say that it heals.
+  // On a peer port, a caller need not say that it heals.
   const healer = connect({ user: 'root', password: 'pw' });
   const b = { name: 'b', address: (await planMembers(1))[0]!.address };
   const [first, second, third] = ['aa', 'bb', 'cc'].map((id) => id.padStart(16, '0'));

@@ -244,7 +244,6 @@ t.test('a wrong option or argument is a TypeError that names it', async (t) => {
     [{ restore: undefined }, /"restore" must be/],
     [{ snapshot: () => new WeakMap() }, /snapshot\(\) is an instance of a class: WeakMap/],
     [{ snapshot: () => undefined }, /snapshot\(\) is undefined/],
-    [{ holdFormat: true }, /unknown option "holdFormat"/],
     [{ passIndex: true }, /unknown option "passIndex"/],
     [{ requestTimeoutMs: '5' }, /"requestTimeoutMs" must be/],
   ] as const) {

@@ -69,8 +69,6 @@ export interface DurableOptions extends CommonOptions, NetworkOptions {
    * 64 MiB, and none without `members`.
    */
   readonly retainedLogBytes?: number | undefined;
-  /** `true` throws before anything changes, since this release converts the storage format. */
-  readonly holdFormat?: boolean | undefined;
   /** A slower request goes to `logger.info`. Default 300 ms, or 100 ms to read or apply. */
   readonly slowRequestMs?: number | undefined;
   /** By default, warnings and errors go to stderr. */

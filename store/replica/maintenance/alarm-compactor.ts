@@ -20,16 +20,12 @@ export interface AlarmCompactorOptions {
   readonly meter: FillMeter;
   readonly alarms: () => Alarms;
   readonly logger: Logger;
-  readonly isLeader: () => boolean;
   readonly submit: (body: CommandBody) => Promise<unknown>;
 }
 
 const KEPT_STEPS = 4;
 
-/**
- * The member that has raised the alarm proposes, since only it knows its capacity. So does a leader
- * that is as full, for the alarm of an earlier release's follower.
- */
+/** The member that has raised the alarm proposes, since only it knows its capacity. */
 export class AlarmCompactor implements Job {
   readonly #options: AlarmCompactorOptions;
   /** The revision at each of the last steps, newest first. */
@@ -40,10 +36,10 @@ export class AlarmCompactor implements Job {
   }
 
   async step(): Promise<void> {
-    const { memberId, state, meter, alarms, isLeader } = this.#options;
+    const { memberId, state, meter, alarms } = this.#options;
     const oldRevision = this.#seen[KEPT_STEPS - 1] ?? 0;
     this.#seen = [state.current.revision(), ...this.#seen].slice(0, KEPT_STEPS);
-    if (!hasAlarm(alarms(), 'noSpace', isLeader() ? undefined : memberId)) return;
+    if (!hasAlarm(alarms(), 'noSpace', memberId)) return;
     const needed = (await meter.measure())?.revisionClearing();
     if (needed === undefined || needed <= state.current.compactRevision()) return;
     // Under the alarm, compacting the current revision moves the compact revision one above it.

@@ -72,18 +72,15 @@ t.test('a full store accepts exempt updates, even while a member is down (S59)',
   t.equal(await put(b, 'upkeep', 'new'), ACCEPTED);
 });
 
-t.test('an entry has only the marks that it needs (S25, S59)', async (t) => {
+t.test('an entry has an exemption only under the alarm (S59)', async (t) => {
   const bodies: CommandBody[] = [];
   const writes = new ClientWrites({
     state: { current: { alarms: () => [], members: () => ({ members: new Map() }) } },
     proposals: { submit: (body: CommandBody) => Promise.resolve(bodies.push(body)) },
   } as unknown as ClientWritesOptions);
   await writes.submitPut(puts(1), { quotaExemption: 'deletion' }, false);
-  for (const txn of [puts(1_024), puts(1_025), puts(1, 1_572_862), puts(1, 1_572_863)]) {
-    await writes.submit({ kind: 'txn', txn });
-  }
   const marks = bodies.map((body) => Object.keys(body).slice(2));
-  t.strictSame(marks, [[], [], ['isLarge'], [], ['isLarge']]);
+  t.strictSame(marks, [[]]);
 });
 
 t.test('each member has its own limits, but all apply the same (S25)', async (t) => {
@@ -112,7 +109,7 @@ t.test('a member that is down keeps back no write (S60)', async (t) => {
   t.equal(await send(a, puts(1_025)), ACCEPTED);
   t.equal(await send(a, puts(1, 1_572_864)), ACCEPTED);
   const { format } = await run(a.replica!.status());
-  t.strictSame(format, { version: 5, isHeld: false, oldestRelease: '0.10.0' });
+  t.strictSame(format, { version: 5, oldestRelease: '0.10.0' });
 });
 
 t.test('compares that no entry can hold are rejected (S25)', async (t) => {

@@ -12,7 +12,7 @@ import type { WriteAttempt } from '../../write-id';
 import { following, type ServedState } from '../replica-state';
 import { originalResult } from './original-result';
 import type { PendingProposals } from './pending-proposals';
-import { checkAuthBytes, checkEntryBytes, isLargeTxn } from './request-limits';
+import { checkAuthBytes, checkEntryBytes } from './request-limits';
 
 /** What writes need of their store. */
 export interface ClientWritesOptions {
@@ -38,10 +38,8 @@ export class ClientWrites {
   submit(body: CommandBody, attempt: WriteAttempt = {}): Promise<CommandResult> {
     const { state, proposals, caller, checked, indexCause } = this.#options;
     const { writeId, isRepeat, timeoutMs, trace } = attempt;
-    if (body.kind === 'txn' && body.isLarge !== true && isLargeTxn(body.txn)) {
-      const excess = checkEntryBytes(body.txn);
-      return excess ? Promise.reject(excess) : this.submit({ ...body, isLarge: true }, attempt);
-    }
+    const excess = body.kind === 'txn' ? checkEntryBytes(body.txn) : undefined;
+    if (excess !== undefined) return Promise.reject(excess);
     // An alarm may be younger than the first attempt, so for a repeat the log decides.
     const alarms = isRepeat === true ? [] : this.#alarms();
     let refusal = refusedByAlarms(alarms, body, indexCause);

@@ -18,7 +18,7 @@ const LEASE = '00000000000000aa';
 async function setUp(seed: string) {
   const world = new World(seed);
   const { kv } = await world.store();
-  const session = (await world.run(kv.openSession()))!;
+  const session = await world.run(kv.openSession());
   let sequence = 0;
   /** The first attempt of a new write, and its repeat. */
   const attempts = (): [WriteAttempt, WriteAttempt] => {

@@ -11,8 +11,8 @@ import type { WriteAttempt } from '../../write-id';
 /** Upper bounds on what the log's encoding adds to keys and values. */
 const OPERATION_BYTES = 48;
 const HEADER_BYTES = 64 * 1024;
-/** The largest entry of a change of users or roles, or of a transaction without `isLarge`. */
-const ORDINARY_ENTRY_BYTES_MAX = 2 * 1024 * 1024;
+/** The largest entry of a change of users or roles. */
+const AUTH_ENTRY_BYTES_MAX = 2 * 1024 * 1024;
 
 /** Fills in the defaults, and lowers a limit to the highest that the log and apply support. */
 export function requestLimitsOf(wanted: Partial<RequestLimits> = {}): RequestLimits {
@@ -49,20 +49,6 @@ export function checkMemberBytes(
   return error && mayBeApplied ? sessionExpired(error.message) : error;
 }
 
-/**
- * Whether it is beyond the default limits, and gets the mark `isLarge`. Members learn from that
- * mark that their states may have large values, which their size checks must expect.
- */
-export function isLargeTxn(txn: Txn): boolean {
-  const { inAll, compares, onLongestPath } = countOperations(txn);
-  const bytes = txnBytes(txn);
-  return (
-    bytes > STORE_LIMITS.requestBytesMax ||
-    Math.max(inAll, onLongestPath) > STORE_LIMITS.operationsInAllMax ||
-    entryBytes(bytes, inAll + compares) > ORDINARY_ENTRY_BYTES_MAX
-  );
-}
-
 /** The error if it may not fit into an entry. No other limit counts all nested compares. */
 export function checkEntryBytes(txn: Txn): StoreError | undefined {
   const { inAll, compares } = countOperations(txn);
@@ -72,7 +58,7 @@ export function checkEntryBytes(txn: Txn): StoreError | undefined {
 
 /** Checks a change of users or roles against a fixed size limit, whatever the member's own. */
 export function checkAuthBytes(change: AuthChange): StoreError | undefined {
-  return checkRequestBytes(fieldBytes(change), ORDINARY_ENTRY_BYTES_MAX - HEADER_BYTES);
+  return checkRequestBytes(fieldBytes(change), AUTH_ENTRY_BYTES_MAX - HEADER_BYTES);
 }
 
 function fieldBytes(value: unknown): number {

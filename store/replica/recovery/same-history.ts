@@ -9,6 +9,7 @@ import { beyondRecallError, splitError } from '../../../raft/node/history-guard'
 import { saveRejection } from '../../../raft/service/rejected-file';
 import { decodeHistory } from '../../../raft/transport/codec';
 import { LineageFile } from '../../../raft/wal/lineage-file';
+import { storeError } from '../../errors';
 import type { ReplicaOptions } from '../replica-options';
 
 /** Throws if the logs have diverged. Otherwise saves the term starts that the peer's state has. */
@@ -17,8 +18,9 @@ export async function requireSameHistory(
   { history: own, logId }: LogExtent,
   peer: { readonly address: string; readonly history: Uint8Array | undefined },
 ): Promise<void> {
-  // The last release sends none.
-  if (peer.history === undefined) return;
+  if (peer.history === undefined) {
+    throw storeError('STORE_INVALID', 'The peer has sent no summary of its log');
+  }
   const history = decodeHistory(peer.history);
   const evidence = findSplit(own, history);
   if (evidence !== undefined) {

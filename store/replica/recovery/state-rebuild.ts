@@ -20,7 +20,7 @@ import { readLogExtent, type LogExtent } from '../../../raft';
 import type { KvEngine } from '../../engine';
 import { isStoreError, storeError, type StoreError } from '../../errors';
 import type { MemberStatus } from '../../member-status';
-import { importRecords, type RecordsImport } from '../../legacy';
+import { StateImport } from '../../state';
 import {
   MEMBER_LOGIN,
   openRemoteSnapshot,
@@ -166,7 +166,7 @@ async function receiveFrom(
     await requireSameHistory(options, log, { address: peer.address, history: reading.history });
     const engine = await engines.replaceDamaged();
     try {
-      const sink = importRecords({ engine, clusterId, header: reading.header });
+      const sink = new StateImport({ engine, clusterId, header: reading.header });
       checkPosition(sink, log);
       await receive(reading, sink, logSnapshotProgress(clock, logger)).finally(() => sink.idle());
       return engine;
@@ -182,7 +182,7 @@ async function receiveFrom(
 
 async function receive(
   reading: SnapshotReading,
-  sink: RecordsImport,
+  sink: StateImport,
   progress: SnapshotProgress,
 ): Promise<void> {
   for (let bytes = 0; ;) {
@@ -196,7 +196,7 @@ async function receive(
 }
 
 /** A gap between the snapshot and the start of the log could never be filled. */
-function checkPosition({ header }: RecordsImport, { firstIndex }: LogExtent): void {
+function checkPosition({ header }: StateImport, { firstIndex }: LogExtent): void {
   const { index, configuration } = header.applied;
   if (index >= firstIndex - 1 && configuration.voters.length > 0) return;
   throw storeError(

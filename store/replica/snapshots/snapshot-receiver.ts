@@ -7,9 +7,8 @@ import type { SnapshotSink } from '../../../raft';
 import { Serial } from '../../../base/async/serial';
 import type { EngineSet, KvEngine } from '../../engine';
 import { storeError } from '../../errors';
-import { importRecords } from '../../legacy';
-import { SCHEMA_VERSION } from '../../mvcc';
-import { decodeFilesHeader, FileImport, type OpenedIndex, type SnapshotHeader } from '../../state';
+import { decodeFilesHeader, FileImport, StateImport } from '../../state';
+import type { OpenedIndex, SnapshotHeader } from '../../state';
 import type { StoreTuning } from '../../tuning';
 
 /** The engine set to receive into, and the snapshot's header. */
@@ -52,12 +51,10 @@ export class SnapshotReceiver implements SnapshotSink {
 
   /** Checks the header, and makes room for the state. */
   static async begin(options: SnapshotReceiverOptions): Promise<SnapshotReceiver> {
-    const { header, onFinished } = options;
+    const { header, filesRefusal, onFinished } = options;
     const files = decodeFilesHeader('a snapshot', header);
-    const isOld = files !== undefined && files.schema < SCHEMA_VERSION;
-    const refusal = isOld ? 'the files have an older format' : options.filesRefusal;
-    if (files && refusal !== undefined) {
-      throw storeError('STORE_INVALID', `This member needs the records: ${refusal}`);
+    if (files && filesRefusal !== undefined) {
+      throw storeError('STORE_INVALID', `This member needs the records: ${filesRefusal}`);
     }
     const begun = files ? beginFiles(options, files) : beginRecords(options);
     return new SnapshotReceiver(await begun, onFinished);
@@ -146,7 +143,7 @@ async function beginRecords(options: SnapshotReceiverOptions): Promise<Import> {
   const { engines } = options;
   const engine = await engines.create();
   try {
-    const records = importRecords({ ...options, engine });
+    const records = new StateImport({ ...options, engine });
     return {
       header: records.header,
       write: (piece) => records.write(piece),

@@ -68,7 +68,7 @@ const KNOWN: readonly (readonly [CommandBody[], string, number, number])[] = [
   ],
 ];
 
-t.test('the hashes equal those of 0.9.0, which may run in the same cluster (S60)', async (t) => {
+t.test('the hashes equal those of 0.9.0, as in every release (S60)', async (t) => {
   for (const keysMax of [10, 1_000]) {
     const tuning = tuningWith({ batchLimits: { keysMax, bytesMax: 1e6 } });
     const bench = await Bench.open(undefined, { tuning });

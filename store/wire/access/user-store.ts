@@ -151,7 +151,7 @@ export class UserStore {
   }
 
   /** Opens a session for any user. It is proposed without one: apply would admit only root. */
-  async openSession(): Promise<Session | undefined> {
+  async openSession(): Promise<Session> {
     await this.auth(anyUser);
     return this.#store.openSession();
   }

@@ -106,7 +106,6 @@ export class ClientChannel {
       random: random.fork('retry'),
       timeoutMs,
       sessions: new WriteSessions({
-        clock,
         onRejected: (error) => this.requests.rejectWaiting(error, (each) => each.needsSession),
         open: () => this.#openSession(),
         onOpened: () => this.requests.sendWaiting(),
@@ -180,9 +179,10 @@ export class ClientChannel {
   }
 
   /** Opens a session. A repeat only leaves an unused one, so it is retried like a read. */
-  async #openSession(): Promise<Session | undefined> {
+  async #openSession(): Promise<Session> {
     const response = await this.requests.request({ kind: 'openSession' }, 'read');
-    return response.kind === 'session' ? response.session : undefined;
+    if (response.kind === 'session') return response.session;
+    throw storeError('STORE_INVALID', `Unexpected response to openSession: ${response.kind}`);
   }
 
   #onCurrent(connection: ClientConnection): void {

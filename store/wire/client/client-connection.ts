@@ -17,12 +17,11 @@ import {
   type ClaimRequest,
   type ClientBody,
   type LeaderView,
-  type ServerBody,
   type ServerMessage,
   type TurnGrant,
   type TurnKeys,
 } from '../messages';
-import { PROBE_FAILED, RELEASE_PROBE, whyReplicaIsIncompatible } from '../releases';
+import { whyReplicaIsIncompatible } from '../releases';
 import { readServerFrame } from '../codec/server-codec';
 import { whyEmpty, whyForeign, type Hello } from './foreign-replica';
 import { ListParts } from './list-parts';
@@ -55,8 +54,6 @@ export interface MemberTurn {
 }
 
 const NOT_GRANTED: TurnGrant = { isGranted: false };
-/** The close code after a malformed frame. */
-const PROTOCOL_ERROR = 1002;
 
 /** A connection from dialling to its end. */
 export class ClientConnection implements LinkHandler {
@@ -68,7 +65,7 @@ export class ClientConnection implements LinkHandler {
   /** Unlike requests, turns have no deadline, and do not move to another replica. */
   readonly #turns = new Map<number, (grant: TurnGrant) => void>();
   #hasSaidGoodbye = false;
-  #state: 'dialling' | 'probing' | 'ready' | 'gone' = 'dialling';
+  #state: 'dialling' | 'ready' | 'gone' = 'dialling';
   #isIncompatible = false;
   #isForeign = false;
   #hasNamedRelease = false;
@@ -246,8 +243,7 @@ export class ClientConnection implements LinkHandler {
 
   onClose(reason: CloseReason): void {
     this.#isForeign ||= reason.isUntrusted === true;
-    this.#isIncompatible ||= this.#state === 'probing' && reason.code === PROTOCOL_ERROR;
-    this.#end(this.#isIncompatible ? PROBE_FAILED : describeClose(reason));
+    this.#end(describeClose(reason));
   }
 
   #receive(message: ServerMessage): void {
@@ -255,7 +251,6 @@ export class ClientConnection implements LinkHandler {
     if (this.#state === 'gone') return;
     const { body } = message;
     if (body.kind === 'hello') this.#greet(body);
-    else if (this.#state === 'probing') this.#awaitPong(body);
     else if (this.#state !== 'ready') this.close('the replica sent no handshake');
     else if (body.kind === 'health') {
       this.#noteHealth(body);
@@ -300,32 +295,13 @@ export class ClientConnection implements LinkHandler {
       this.close(objection);
       return;
     }
+    const reason = whyReplicaIsIncompatible(hello.release);
+    if (reason !== undefined) {
+      this.#isIncompatible = true;
+      this.close(reason);
+      return;
+    }
     this.#noteHealth(hello);
-    if (hello.release === undefined) this.#probe();
-    else this.#checkRelease(hello.release);
-  }
-
-  #checkRelease(release: number): void {
-    const reason = whyReplicaIsIncompatible(release);
-    this.#isIncompatible = reason !== undefined;
-    if (reason === undefined) this.#becomeReady();
-    else this.close(reason);
-  }
-
-  /** The pong shows that the frame was understood. The probe's own response may need a leader. */
-  #probe(): void {
-    this.#state = 'probing';
-    this.write(0, RELEASE_PROBE);
-    this.write(0, { kind: 'ping' });
-  }
-
-  #awaitPong(body: ServerBody): void {
-    if (body.kind === 'pong') this.#becomeReady();
-    else if (body.kind === 'health') this.#noteHealth(body);
-    else if (body.kind === 'goodbye') this.close('the replica is shutting down');
-  }
-
-  #becomeReady(): void {
     this.#state = 'ready';
     this.#owner.onReady(this);
   }

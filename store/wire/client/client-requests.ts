@@ -286,7 +286,6 @@ export class ClientRequests {
   #prepare(pending: PendingRequest): boolean {
     if (!pending.needsSession) return true;
     const session = this.#host.sessions.take();
-    if (session === 'unsupported') return true;
     // A watch that moved to another replica before it knew its start could miss this write.
     const isHeld = !this.#host.watches.haveStarted(pending.start.watchesBefore);
     if (isHeld) this.#held.add(pending);

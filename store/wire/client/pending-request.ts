@@ -14,7 +14,7 @@ import type { OpenSession } from './write-sessions';
 
 /**
  * - `read`: harmless to repeat.
- * - `write`: repeated under a write id, if the cluster has sessions.
+ * - `write`: repeated under a write id.
  * - `once`: never repeated after it may have taken effect.
  */
 export type RequestKind = 'read' | 'write' | 'once';

@@ -4,14 +4,9 @@
  *
  *   none --a write--> opening --> open --expired--> none
  *                             --> rejected (so are the writes that wait) --> none
- *                             --> unsupported (for a while; writes go without an id) --> none
  */
-import type { Clock } from '../../../base/ports/clock';
 import { isStoreError, type StoreError } from '../../errors';
 import type { Session, WriteId } from '../../write-id';
-
-/** The client asks again this often while the cluster's storage format has no sessions. */
-const RETRY_MS = 100;
 
 /** The writes of one session that have not ended. */
 export class OpenSession {
@@ -47,9 +42,7 @@ export class OpenSession {
 
 /** What the sessions need of their client. */
 export interface WriteSessionsHost {
-  readonly clock: Clock;
-  /** Resolves with undefined if the cluster has no sessions yet. */
-  open(): Promise<Session | undefined>;
+  open(): Promise<Session>;
   /** Writes that waited for a session may proceed. */
   onOpened(): void;
   /** The cluster has refused a session, so the writes that wait for one fail. */
@@ -61,16 +54,14 @@ export class WriteSessions {
   readonly #host: WriteSessionsHost;
   #current: OpenSession | undefined;
   #isOpening = false;
-  #unsupportedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(host: WriteSessionsHost) {
     this.#host = host;
   }
 
   /** The session for a new write. After `opening`, ask again at `onOpened`. */
-  take(): OpenSession | 'opening' | 'unsupported' {
+  take(): OpenSession | 'opening' {
     if (this.#current !== undefined) return this.#current;
-    if (this.#host.clock.monotonicMs() < this.#unsupportedUntilMs) return 'unsupported';
     if (!this.#isOpening) void this.#open();
     return 'opening';
   }
@@ -84,9 +75,7 @@ export class WriteSessions {
     this.#isOpening = true;
     let rejection: StoreError | undefined;
     try {
-      const session = await this.#host.open();
-      if (session !== undefined) this.#current = new OpenSession(session);
-      else this.#unsupportedUntilMs = this.#host.clock.monotonicMs() + RETRY_MS;
+      this.#current = new OpenSession(await this.#host.open());
     } catch (error) {
       if (!isStoreError(error)) throw error;
       // After an outage the next write asks again.

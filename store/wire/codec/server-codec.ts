@@ -1,9 +1,7 @@
 /** Responses as frames (`ServerFrame` of `kv-wire.proto`). Most have the same shape in both. */
 import { hexIdFromBytes, hexIdToBytes } from '../../../base/encoding/hex-id';
 import type { Given, MessageBuffer } from '../../../base/protobuf';
-import { txnAnswerBytes } from '../../answer-size';
 import { storeError } from '../../errors';
-import type { TxnResult } from '../../kv';
 import { eventsBytes, WIRE_LIMITS } from '../flow-control';
 import type { ServerBody, ServerMessage, WireFailure } from '../messages';
 import { toWireFailure } from '../wire-failure';
@@ -47,24 +45,13 @@ export function writeResponse(
 ): WireFailure | undefined {
   const before = frame.length;
   const { answerBytesMax } = WIRE_LIMITS;
-  if (body.kind !== 'txn' || !isCertainlyTooLarge(body.result)) {
-    writeServerMessage(frame, id, body);
-    if (frame.length - before <= answerBytesMax) return undefined;
-    frame.rewind(before);
-  }
+  writeServerMessage(frame, id, body);
+  if (frame.length - before <= answerBytesMax) return undefined;
+  frame.rewind(before);
   const message = `Response too large: it exceeds ${answerBytesMax} bytes`;
   const failure = toWireFailure(storeError('STORE_ANSWER_TOO_LARGE', message));
   writeServerMessage(frame, id, { kind: 'failure', failure });
   return failure;
-}
-
-/**
- * An encoded transaction response can be many times the size of its pairs in memory. The estimate
- * overcounts small pairs severalfold, so anything that might fit is encoded and measured.
- */
-function isCertainlyTooLarge(result: TxnResult): boolean {
-  const bytes = 8 * WIRE_LIMITS.answerBytesMax;
-  return txnAnswerBytes(result, bytes) > bytes;
 }
 
 /** A frame grows just enough for a large value, so the next field would make it copy that value. */
@@ -99,7 +86,7 @@ function bodyToProto(body: ServerBody): Given<ProtoBody> {
     case 'txn':
       return txnResultToProto(body.result);
     case 'leaseTimeToLive': {
-      const { remainingSeconds, ...lease } = { ...body.lease, nextKey: body.nextKey };
+      const { remainingSeconds, ...lease } = body.lease;
       return remainingSeconds < 0 ? { kind, ...lease } : { kind, remainingSeconds, ...lease };
     }
     case 'leaseList':
@@ -124,8 +111,8 @@ function bodyFromProto(body: ProtoBody): ServerBody {
     case 'txn':
       return { kind: body.kind, result: txnResultFromProto(body) };
     case 'leaseTimeToLive': {
-      const { kind, remainingSeconds = -1, nextKey, ...lease } = body;
-      return { kind, lease: { ...lease, remainingSeconds }, ...(nextKey && { nextKey }) };
+      const { kind, remainingSeconds = -1, ...lease } = body;
+      return { kind, lease: { ...lease, remainingSeconds } };
     }
     case 'leaseList': {
       const leaseIds = body.leaseIds.map((bytes) => hexIdFromBytes(bytes));

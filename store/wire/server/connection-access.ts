@@ -187,7 +187,7 @@ export class ConnectionAccess {
 
   /** The response as this client gets it. */
   response(body: ServerBody): ServerBody {
-    if (body.kind !== 'session' || body.session === undefined) return body;
+    if (body.kind !== 'session') return body;
     return { ...body, session: { ...body.session, token: this.#masked(body.session.token) } };
   }
 

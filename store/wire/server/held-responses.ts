@@ -63,13 +63,12 @@ export class HeldResponses {
 
   /**
    * Calls `write` once the link has room, and all earlier responses are written: with the response,
-   * or with {@link resultDropped}. One that completes a list in parts is never dropped. Nor is one
-   * for a client that does not know that error, which would report an applied write as rejected.
+   * or with {@link resultDropped}. One that completes a list in parts is never dropped.
    * A small result does not wait for the earlier ones.
    */
-  add(response: Response, knowsDrops: boolean, write: (response: Response) => void): void {
+  add(response: Response, write: (response: Response) => void): void {
     const followsParts = 'offset' in response && response.offset > 0;
-    const isDropped = knowsDrops && !followsParts && this.isFull && bytesOf(response) > SMALL_BYTES;
+    const isDropped = !followsParts && this.isFull && bytesOf(response) > SMALL_BYTES;
     if (isDropped) this.#enqueue(resultDropped(), write);
     else if (this.#mustWait && !followsParts && this.#mayPass(response)) write(response);
     else this.#enqueue(response, write);

@@ -11,32 +11,26 @@ import type { ServerContext } from './server-context';
 export class MessageScreen {
   readonly #link: Link;
   readonly #context: ServerContext;
-  /** Set for good by the first message that shows it. */
+  #isReleaseChecked = false;
   #incompatibility: string | undefined;
-  #acceptsParts = false;
 
   constructor(link: Link, context: ServerContext) {
     this.#link = link;
     this.#context = context;
   }
 
-  /** Whether the client knows `resultPart` and dropped results, which it shows by a release. */
-  get acceptsParts(): boolean {
-    return this.#acceptsParts;
-  }
-
   /** The response to a message that must not be served. */
   rejectionOf(message: ClientMessage): ServerBody | undefined {
     const { body } = message;
-    if (this.#incompatibility === undefined) this.#checkRelease(message);
+    if (!this.#isReleaseChecked && body.kind !== 'logIn') this.#checkRelease(message);
     if (this.#incompatibility !== undefined) return rejection(body, this.#incompatibility);
     if (this.#context.origin.mayBeClient || isPeerCall(body)) return undefined;
     return rejection(body, 'This is a peer port: connect to a client port');
   }
 
-  #checkRelease(message: ClientMessage): void {
-    this.#acceptsParts ||= message.release !== undefined;
-    const reason = whyClientIsIncompatible(message);
+  #checkRelease({ release }: ClientMessage): void {
+    this.#isReleaseChecked = true;
+    const reason = whyClientIsIncompatible(release);
     if (reason === undefined) return;
     this.#incompatibility = reason;
     this.#context.onIncompatible(this.#link, reason);

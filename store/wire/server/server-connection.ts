@@ -242,10 +242,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       this.#steer();
       if (this.#requests === 0) this.#context.onIdle();
     };
-    const { acceptsParts } = this.#screen;
-    const split = acceptsParts && !(answer instanceof Error) ? splitResult(answer) : undefined;
+    const split = answer instanceof Error ? undefined : splitResult(answer);
     if (this.#isClosed) finish(answer);
-    else if (split === undefined) this.#held.add(answer, acceptsParts, finish);
+    else if (split === undefined) this.#held.add(answer, finish);
     else this.#split.add(split, { writePart: (part) => this.write(id, part, trace), finish });
   }
 
@@ -312,7 +311,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       case 'keepAliveLease':
       case 'leaseTimeToLive':
       case 'leaseList':
-        return callLease(store, body, this.#screen.acceptsParts);
+        return callLease(store, body);
       default:
         if (this.#turns.mustGiveWay(body, attempt)) return Promise.resolve({ kind: 'gaveWay' });
         return callWrite(store, body, attempt, trace);

@@ -44,7 +44,6 @@ export function serveStatusOnly(
   const { clusterId } = status;
   const memberId = status.role === 'empty' ? NO_ID : status.memberId;
   const protocolVersion = PROTOCOL_VERSION;
-  // It applies nothing, so a repeated write is safe here, and is sent on like any other.
   write(0, {
     kind: 'hello',
     protocolVersion,
@@ -53,10 +52,7 @@ export function serveStatusOnly(
     memberId,
     ...(waitReason !== undefined && { waitReason }),
     hasLeader: false,
-    hasSessions: true,
     takesLogin: true,
-    // It rejects that call too, which gives the client the reason.
-    hasLoad: true,
   });
   let isForeign = false;
   return {

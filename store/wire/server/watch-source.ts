@@ -114,7 +114,7 @@ export interface ServedLeases extends LeaseClocks {
 export interface ServedStore
   extends Omit<TxnKv, keyof LeaseClocks>, ServedLeases, WatchSource, SnapshotSource {
   /** The protocol lets a server decline with undefined. A replica never does (S57). */
-  openSession(): Promise<Session | undefined>;
+  openSession(): Promise<Session>;
   get(key: Uint8Array, options?: ReadOptions & Traced): Promise<GetResult>;
   count(range: KeyRange, options?: ReadOptions & Traced): Promise<CountResult>;
   optimisticPut(

@@ -18,7 +18,9 @@ export const UP: Form = {
 
 /** How etcd's clients reach each replica. */
 export function accessTo(cluster: ProcessCluster): readonly Access[] {
-  return cluster.replicas().map(({ addresses }) => accessWith(cluster.dataDir, addresses[0] as string));
+  return cluster
+    .replicas()
+    .map(({ addresses }) => accessWith(cluster.dataDir, addresses[0] as string));
 }
 
 /** Kills the supervisor and all its processes at once. */

@@ -13,7 +13,6 @@ import {
 } from '../../../../base/arguments/check-fields';
 import { unusableLink } from '../../../../base/node/network/unusable-link';
 import type { Network } from '../../../../base/ports/network';
-import { heldFormatRefusal } from '../../../../base/releases';
 import {
   DEFAULT_LOG_RETENTION,
   RAFT_PROFILES,
@@ -98,7 +97,6 @@ const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
     accepts: (value) => typeof value === 'number' && value >= 0,
   },
   retainedLogBytes: MEMBER_RULES.retainedLogBytes,
-  holdFormat: BOOLEAN,
   slowRequestMs: POSITIVE,
   logger: MEMBER_RULES.logger,
 };
@@ -242,9 +240,6 @@ export function checkOptions(options: DurableOptions, caller = CALLER): DurableO
     throw new TypeError(`${caller}: "joinPassword" must be a string`);
   }
   const checked = checkFields(caller, options, RULES);
-  if (options.holdFormat === true) {
-    throw new TypeError(`${caller}: ${heldFormatRefusal('"holdFormat"')}`);
-  }
   if ((options.joinUser === undefined) !== (options.joinPassword === undefined)) {
     throw new TypeError(`${caller}: "joinUser" and "joinPassword" go together`);
   }

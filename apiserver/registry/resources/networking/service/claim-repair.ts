@@ -30,7 +30,7 @@ export interface ClaimRepairOptions {
   /** The storages of IPAddresses and of the claims on node ports. */
   readonly claims: readonly Storage[];
   /**
-   * How long a claim without a Service must stay unchanged before it is deleted. A server of 0.9.0
+   * How long a claim without a Service must stay unchanged before it is deleted. kube-apiserver
    * writes the claim first, so this must far exceed the time after which it gives up a request.
    */
   readonly unusedMs: number;

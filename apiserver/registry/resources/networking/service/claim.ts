@@ -92,11 +92,6 @@ export function isManaged(value: string, claim: KubernetesObject): boolean {
   return !isAddress(value) || claim.metadata.labels?.[MANAGED_BY] === ALLOCATOR;
 }
 
-/** Whether a server of 0.9.0 has marked the claim for a Service that it may still write. */
-export function isAwaited(claim: KubernetesObject | undefined): boolean {
-  return claim?.metadata.annotations?.['keelson.dev/writes-in-flight'] !== undefined;
-}
-
 /** See {@link HIDDEN_LABEL}. */
 export function isHidden(claim: KubernetesObject | undefined): boolean {
   return claim?.metadata.labels?.[HIDDEN_LABEL] !== undefined;

@@ -18,7 +18,7 @@ import {
 import { isApiError, timeout } from '../../../../machinery/status';
 import type { CommitResult, KeyWrite } from '../../../../storage';
 import { LostClaim } from '../../../claims';
-import { heldBy, isAddress, isAwaited, isHidden, ownerOf, withHidden, without } from './claim';
+import { heldBy, isAddress, isHidden, ownerOf, withHidden, without } from './claim';
 import type { ClaimRepair } from './claim-repair';
 import { put, remove, type ClaimState, type ClaimStore, type KeyState } from './claim-store';
 
@@ -169,7 +169,7 @@ export class ServiceCommit {
   }
 
   #mayRelease({ object }: ClaimState): boolean {
-    return ownerOf(object) === this.#write.path && !isAwaited(object);
+    return ownerOf(object) === this.#write.path;
   }
 
   #transact(
