@@ -47,7 +47,9 @@ export function commandsOf(block: string): string[] {
 
 /** The arguments of each call of `keelson` in a command. */
 export function keelsonArguments(command: string): string[][] {
-  const filledIn = command.replace(PLACEHOLDER, ' a:1').replace(/(?<=--revision )\$\w+/, '1');
+  const filledIn = command
+    .replace(PLACEHOLDER, ' a:1')
+    .replace(/(?<=--(revision|data-dir) )\$\w+/, '1');
   const calls = filledIn.matchAll(/(?<=^|\$\(|&& )keelson ([^()&|]*)/g);
   return [...calls].map(([, line = '']) =>
     (line.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? []).map((word) => word.replace(/['"]/g, '')),
