@@ -29,7 +29,8 @@ t.test('beyond the tokens that a member remembers, the idlest is no longer exten
   const eve = { name: 'eve', passwordHash: 'hash', roles: [] };
   const auth = { ...EMPTY_AUTH_TABLE, users: new Map([['eve', eve]]) };
   const isValid = (token: string): boolean => tokens.identify(auth, token) !== 'invalidAuthToken';
-  const [busy, idle] = [tokens.make(auth, 'eve'), tokens.make(auth, 'eve')];
+  const busy = tokens.make(auth, 'eve');
+  const idle = tokens.make(auth, 'eve');
   await simulator.runFor(200_000);
   t.ok(isValid(busy) && isValid(idle));
   await simulator.runFor(200_000);
