@@ -1,7 +1,7 @@
 /**
  * Decides which mistakes of an audit policy stop the start. Kubernetes accepts a misspelled name or
- * field, and published policies have some, so a mistake is an error only if there is a request whose
- * credentials it lets into the log. Any other gets a warning.
+ * field, and published policies have some, so a mistake is an error only if it lets the
+ * credentials of some request into the log. Any other gets a warning.
  */
 import { WELL_KNOWN, type AuthorizationAttributes, type UserInfo } from '../auth';
 import { ConfigError, type Warn } from '../machinery/config-field';
@@ -18,7 +18,7 @@ export interface Mistake {
 type Effect =
   /** The rule misses requests of `meant`, so a later one decides them. */
   | { readonly kind: 'narrows'; readonly rule: AuditRule; readonly meant: AuditRule }
-  /** A condition is lost, so the rule decides all requests of `part`, which is the rule or one item. */
+  /** A condition is lost, so the rule decides all requests of `part`: itself, or one item. */
   | { readonly kind: 'widens'; readonly rule: AuditRule; readonly part: AuditRule }
   /** A value is lost, which may have been about any request. */
   | { readonly kind: 'unknown' };

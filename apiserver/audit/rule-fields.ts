@@ -27,7 +27,7 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   group: 'apiGroups',
 };
 
-/** These do not choose requests, so their loss widens no rule. */
+/** The fields that do not choose requests, so that their loss widens no rule. */
 const OF_DECISION: readonly string[] = ['level', 'omitStages', 'omitManagedFields'];
 
 /** An unknown field that resembles a known one. */

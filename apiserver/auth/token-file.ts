@@ -50,7 +50,7 @@ function problemOf(
   return undefined;
 }
 
-/** What Kubernetes accepts, and gives nobody another user's rights. */
+/** The mistakes that Kubernetes accepts, and that give no user another's rights. */
 function* mistakesOf(record: readonly string[], isRepeated: boolean): Generator<string> {
   if (record[0] === '') yield 'the token is empty, so the line is ignored';
   if (isRepeated) yield 'the token is repeated, and its last line counts';

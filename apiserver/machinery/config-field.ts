@@ -179,7 +179,7 @@ export function duplicateName(path: string): string {
   return `duplicate field ${JSON.stringify(path)}: remove one of the two, or add a missing "- "`;
 }
 
-/** A file's document, for `parseYaml`. A second one is a {@link ConfigError} in a strict reading. */
+/** A file's document, for `parseYaml`. In a strict reading, a second one is an error. */
 export function onlyDocumentOf(text: string, { isLenient, warn }: Reading = {}): string {
   const { text: first, secondLine } = firstDocumentOf(text);
   if (secondLine === undefined) return first;
@@ -198,7 +198,7 @@ export function readConfig(text: string, reading: Reading = {}): ConfigField {
   // Beside the repeated keys, the errors include those that a merge sets as well.
   const { duplicateFields: repeated, duplicateErrors = [] } = parsed;
   if (reading.isLenient === true) {
-    const { warn, onRepeat = (path) => warn?.(duplicateName(path)) } = reading;
+    const { warn, onRepeat = (path: string) => warn?.(duplicateName(path)) } = reading;
     for (const path of repeated) onRepeat(path);
     if (duplicateErrors.length > repeated.length) for (const each of duplicateErrors) warn?.(each);
   } else if (repeated[0] !== undefined) {

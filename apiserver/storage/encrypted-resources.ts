@@ -13,7 +13,7 @@ export interface Builtin extends GroupResource {
 }
 
 const UNSTORED = ['apiserveripinfo', 'serviceipallocations', 'servicenodeportallocations'];
-/** Their requests may have secrets, but write nothing. */
+/** Subresources whose requests may have secrets, but write nothing. */
 const UNSTORED_SUBRESOURCE = /^(serviceaccounts\/token|pods\/(attach|exec|log|portforward|proxy))$/;
 
 /** Returns the wildcards that cover a name: `*.apps` and `*.*` for `deployments.apps`. */

@@ -1,8 +1,12 @@
-/** Which mistakes in audit policies and encryption configurations stop a start, and which do not. */
+/** Which mistakes in audit policies, encryption configurations and settings stop a start, and which do not. */
 import t from 'tap';
 import { parseAuditPolicy } from '../../apiserver/audit';
 import { groupResourceName } from '../../apiserver/machinery/object';
 import { checkSpelling, parseEncryptionConfig } from '../../apiserver/storage';
+import { flagName } from '../../base/arguments/settings';
+import { readFlag } from '../../setup/data-dir/settings-file';
+import { BACKUP_SETTINGS, UP_SETTINGS } from '../../setup/settings/cluster-settings';
+import { API_SETTINGS } from '../../setup/settings/settings';
 import { readBuiltinResources } from './builtin-resources';
 
 const BUILTINS = readBuiltinResources();
@@ -122,6 +126,25 @@ t.test('every valid resource can be encrypted', (t) => {
   for (const name of pairsOf(OF_OTHER_VERSIONS).filter(isStored).map(groupResourceName)) {
     t.doesNotThrow(() => encryption([['secrets', name]]), name);
   }
+  t.end();
+});
+
+t.test('no valid setting is taken for a misspelling of another', (t) => {
+  const names = Object.keys({ ...API_SETTINGS, ...UP_SETTINGS, ...BACKUP_SETTINGS }).map(flagName);
+  const flags = Object.fromEntries(names.map((name) => [name, name]));
+  t.strictSame(
+    names.map((name) => readFlag('data', flags, name, String)),
+    names,
+  );
+  t.end();
+});
+
+t.test('an encryption configuration may be large, and share its providers by anchors', (t) => {
+  const secret = Buffer.alloc(32).toString('base64');
+  const keys = Array.from({ length: 365 }, (_, i) => `{name: "day ${i}", secret: ${secret}}`);
+  const providers = `&keys {aescbc: {keys: [${keys.join(', ')}]}}, &plain {identity: { }}`;
+  const customs = Array.from({ length: 500 }, (_, i) => `kind${i}s.example.com`);
+  t.strictSame(encryption([['secrets'], providers], [customs, '*keys, {<<: *plain}']), []);
   t.end();
 });
 
@@ -265,6 +288,7 @@ t.test('a lost field stops the start only if credentials would be logged', (t) =
   ]) {
     t.equal(audit(`${ALL_BODIES}, ${conditions}`).length, 1, conditions);
   }
+  t.equal(audit(ALL_BODIES, `${ALL_BODIES}, user: [a]`).length, 1, 'an earlier rule logs them');
   t.equal(audit(metadata('user: [a], verbs: [get]'), ALL_BODIES).length, 1);
   t.end();
 });

@@ -112,6 +112,11 @@ t.test('an unusable login flag is an error that names it', (t) => {
   const check = (line: string) => () => checkApiFiles(optionsOf(line));
   t.throws(check(`${oidc} --oidc-ca-file=absent`), /absent.*ENOENT/);
   t.throws(check('--authentication-token-webhook-config-file=absent'), /absent.*ENOENT/);
+  const odd =
+    '--oidc-issuer-url=https://[::1]:8443/realms/a%20b/ --oidc-client-id=urn:a:b ' +
+    '--oidc-username-prefix=- --oidc-groups-prefix=system: --oidc-groups-claim=https://id.test/g ' +
+    '--oidc-required-claim=a=b,c --oidc-signing-algs=RS256,ES512,PS384';
+  t.doesNotThrow(check(odd), 'an odd one that is usable passes');
   t.end();
 });
 
