@@ -124,8 +124,8 @@ export interface ApiServerOptions extends FeatureSettings {
   readonly encryption?: Encryption;
   /**
    * A built-in object that cannot be decoded fails the requests that read it (K81). If the cause is
-   * a missing encryption key, it also fails `/readyz`, and with `report` also `start`. With `reject`
-   * every such object fails both, and with `allow` none does.
+   * a missing encryption key, it also fails `/readyz`, and with `report` also `start`. With
+   * `reject` every such object fails both, and with `allow` none does.
    */
   readonly undecodable?: 'reject' | 'report' | 'allow' | undefined;
   /** The audit log, with its policy of which requests to record. */

@@ -1,7 +1,8 @@
 /**
  * Decides which mistakes of an audit policy stop the start. Kubernetes accepts a misspelled name or
  * field, and published policies have some, so a mistake is an error only if it lets the
- * credentials of some request into the log. Any other gets a warning.
+ * credentials of some request into the log, or turns the rest of the log off. Any other gets a
+ * warning.
  */
 import { WELL_KNOWN, type AuthorizationAttributes, type UserInfo } from '../auth';
 import { ConfigError, type Warn } from '../machinery/config-field';
@@ -59,17 +60,28 @@ const CREDENTIALS: readonly Credential[] = [
 /** Stands for every user, namespace or object that no rule names. */
 const UNNAMED = '\0';
 
-/** Throws a `ConfigError` for the first mistake that leaks. Without one, it warns of each. */
+/** Throws a `ConfigError` for the first mistake that does harm. Without one, warns of each. */
 export function reportMistakes(
   mistakes: readonly Mistake[],
   rules: readonly AuditRule[],
   warn: Warn | undefined,
 ): void {
   for (const { problem, effect } of mistakes) {
-    const leak = effect && leakOf(effect, rules);
-    if (leak !== undefined) throw new ConfigError(`${problem} As it is written, ${leak}.`);
+    const harm = effect && (leakOf(effect, rules) ?? lossOf(effect, rules));
+    if (harm !== undefined) throw new ConfigError(`${problem} As it is written, ${harm}.`);
   }
   for (const { problem } of mistakes) warn?.(problem);
+}
+
+/** A rule of the level `None` that has lost its only condition hides every later rule. */
+function lossOf(effect: Effect, rules: readonly AuditRule[]): string | undefined {
+  if (effect.kind !== 'widens') return undefined;
+  const { decision, ...conditions } = effect.rule;
+  const hidesAll = Object.values(conditions).every(({ length }) => length === 0);
+  const later = rules.slice(rules.indexOf(effect.rule) + 1);
+  const hidesEvents = later.some((rule) => rule.decision.level !== 'None');
+  if (decision.level !== 'None' || !hidesAll || !hidesEvents) return undefined;
+  return 'it matches every request, so no later rule would log any';
 }
 
 function leakOf(effect: Effect, rules: readonly AuditRule[]): string | undefined {

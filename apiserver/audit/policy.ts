@@ -57,7 +57,7 @@ export class AuditPolicy {
   }
 }
 
-/** Reads the file; throws a `ConfigError`, also for a mistake that lets credentials be logged. */
+/** Reads the file; throws a `ConfigError`, also for a mistake that leaks or loses events. */
 export function parseAuditPolicy(
   text: string,
   warn?: Warn,

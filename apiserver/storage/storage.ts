@@ -47,7 +47,9 @@ export interface ListRequest {
   readonly limit: number;
   /** The `continue` parameter as sent; undefined on the first page. */
   readonly continueToken: string | undefined;
-  /** For the server's own parts: an undecodable value goes to `omitted`, and fails nothing (K81). */
+  /**
+   * For the server's own parts: an undecodable value goes to `omitted`, and fails nothing (K81).
+   */
   readonly omitsUndecodable?: boolean;
   readonly trace?: ReadTrace;
   /** The scheduler flow that the list is charged to; by default that of background work. */

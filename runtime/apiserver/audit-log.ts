@@ -1,8 +1,8 @@
 /**
  * The file of `--audit-log-path`: lines are appended, and when the file is full it gets the time
  * into its name and a new one begins. Requests do not wait for the disk, but are rejected while it
- * is far behind, as a full or hung one soon is. Lines that exceed the queue even so are dropped, counted, and missed in the file
- * itself. Standard output, a pipe or a device is never rotated.
+ * is far behind, as a full or hung one soon is. Lines that exceed the queue even so are dropped,
+ * counted, and missed in the file itself. Standard output, a pipe or a device is never rotated.
  *
  *   audit.log   audit-2026-01-31T12-00-00.000.log   …
  */

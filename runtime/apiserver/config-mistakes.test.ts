@@ -204,6 +204,14 @@ t.test('a near miss in an audit rule is named in a warning', (t) => {
   t.end();
 });
 
+t.test('a misspelled field stops the start if it turns the rest of the log off', (t) => {
+  const widened = 'level: None, verb: [get]';
+  t.throws(() => audit(widened, 'level: Metadata'), /no later rule would log any/);
+  t.match(audit(`${widened}, users: [probe]`, 'level: Metadata'), [/resembles "verbs"/]);
+  t.match(audit(metadata(SECRETS), widened, 'level: None'), [/resembles "verbs"/]);
+  t.end();
+});
+
 t.test('a dead rule stops the start if a later one would log credentials in its place', (t) => {
   const secrets = /matches no request.* rules\[1\] would log the values of Secrets/;
   for (const conditions of [
