@@ -65,7 +65,7 @@ const WINDOWS = {
 
 for (const [name, windows] of Object.entries(WINDOWS)) {
   t.test(`with ${name}, a small response passes large ones of any priority`, async (t) => {
-    const { link, get } = await connected(t, windows);
+    const { link, streams, get } = await connected(t, windows);
     const large = ['u=0', 'u=3, i', 'not valid', undefined].map((priority) => {
       const seen = { bytes: 0 };
       get(LARGE.length, { priority }).on('data', (chunk: Buffer) => (seen.bytes += chunk.length));
@@ -78,6 +78,8 @@ for (const [name, windows] of Object.entries(WINDOWS)) {
     }
     const shares = large.map(({ bytes }) => bytes / link.bytes);
     t.ok(Math.min(...shares) > 1 / 8, `the large ones got ${shares.join(', ')}`);
+    const awaitLink = (): boolean => !streams.some((stream) => stream.awaitsReader);
+    t.ok((await link.bytesDuring(() => turnUntil(awaitLink))) < MIB, 'none counts as unread');
   });
 }
 

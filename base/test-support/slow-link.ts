@@ -1,4 +1,4 @@
-/** A link that is slower than both of its ends. Tests count its bytes, and never measure its time. */
+/** A link that is slower than both of its ends. Tests count its bytes, never its time. */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';

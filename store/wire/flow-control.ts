@@ -22,8 +22,8 @@ export const WIRE_LIMITS = {
 } as const;
 
 /**
- * The backlog of a link above which large messages wait. Whatever the link holds delays a renewal or
- * a pong. Events have more room, so that large results do not pause a watch that keeps up.
+ * The backlog of a link above which large messages wait. Whatever the link holds delays a renewal
+ * or a pong. Events have more room, so that large results do not pause a watch that keeps up.
  */
 export const BACKLOG_BYTES_MAX = { responses: 1024 * 1024, events: 2 * 1024 * 1024 } as const;
 

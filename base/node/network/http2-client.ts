@@ -57,7 +57,7 @@ export function http2Client(tls: () => Http2ClientTls): RenewableClient {
       return new Promise((resolve, reject) => {
         const timer = setTimeout(() => session.destroy(new Error('no answer')), timeoutMs);
         const link = { close: (_code: number, why: string) => session.destroy(new Error(why)) };
-        session.once('connect', (_session, socket) => {
+        session.once('connect', (_session, socket: Socket) => {
           clearTimeout(timer);
           // Deferred, because the owner may not have the connection yet.
           const handler = { onStale: () => void setImmediate(onGone) };
