@@ -278,7 +278,9 @@ t.test('a CA that expires is no longer trusted, on new and on open connections',
 });
 
 t.test('a connection ends when its own certificate expires, at either end', async (t) => {
-  const lasting = await leaf(ours);
+  // RFC 5280's date for "never", which no timer could wait for.
+  const never = new Date('9999-12-31T23:59:59Z');
+  const lasting = await testCertificate('CN=leaf', { issuer: ours, notAfter: never });
   const { target } = await apiPort(t, ours.certificate);
   const { address, port } = await replicaPort(t, lasting, ours.certificate);
   const notAfter = new Date(Date.now() + 3_600_000);

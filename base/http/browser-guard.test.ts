@@ -11,6 +11,7 @@ const BY_NAME = { host: 'db.test:2379' };
 const BY_ADDRESS = { host: '10.0.0.1:2379' };
 const LOOPBACK = { host: '127.0.0.1:2379' };
 const SAME_ORIGIN = { 'sec-fetch-site': 'same-origin' };
+const ownPage = (host: string): Headers => ({ host, origin: `http://${host}` });
 
 function check(t: Test, cases: readonly Case[], socket: ServedSocket, method = 'GET'): void {
   for (const [name, headers, verdict] of cases) {
@@ -28,6 +29,7 @@ t.test('other clients pass under any host name', (t) => {
     Node: { ...LANGUAGE, 'sec-fetch-mode': 'cors', 'user-agent': 'node' },
     Deno: { ...LANGUAGE, 'accept-encoding': 'gzip,br' },
     PowerShell: { 'user-agent': 'Mozilla/5.0 (Windows NT 10.0; en-US) PowerShell/7.4.0' },
+    'a monitor that imitates a browser': { ...CHROMIUM, ...LANGUAGE },
     'a monitor': { 'user-agent': 'Mozilla/5.0 (compatible; Monitor/2.0)' },
   };
   check(
@@ -42,14 +44,9 @@ t.test('a GET without Origin', (t) => {
   check(
     t,
     [
-      ['rebinding', { ...BY_NAME, ...CHROMIUM }, 'name'],
-      ['with a forged User-Agent', { ...BY_NAME, ...LANGUAGE, 'user-agent': 'node' }, 'name'],
-      ['with a Range', { ...BY_NAME, ...LANGUAGE, 'accept-encoding': 'identity' }, 'name'],
-      ['a name that begins like loopback', { host: '127.0.0.1.db.test', ...CHROMIUM }, 'name'],
-      ['a name that ends like loopback', { host: 'notlocalhost', ...CHROMIUM }, 'name'],
       ['an old browser on loopback', { host: '[::1]:2379', ...CHROMIUM }, 'pass'],
-      ['a typed address', { ...BY_ADDRESS, ...CHROMIUM, 'upgrade-insecure-requests': '1' }, 'pass'],
-      ['an image at an address', { ...BY_ADDRESS, ...CHROMIUM }, 'site'],
+      ['a typed name', { ...BY_NAME, ...CHROMIUM, 'upgrade-insecure-requests': '1' }, 'pass'],
+      ["a probe with a browser's headers", { ...BY_ADDRESS, ...CHROMIUM, ...LANGUAGE }, 'pass'],
       ['an image on loopback', { ...LOOPBACK, 'sec-fetch-site': 'cross-site' }, 'site'],
       ['an image of another port', { ...LOOPBACK, 'sec-fetch-site': 'same-site' }, 'site'],
       [
@@ -73,6 +70,10 @@ t.test('a POST', (t) => {
       ['another port', { ...LOOPBACK, origin: 'http://127.0.0.1:80' }, 'site'],
       ['a sandboxed frame', { ...LOOPBACK, origin: 'null' }, 'site'],
       ['rebinding', { ...BY_NAME, origin: 'http://db.test:2379' }, 'name'],
+      ['a name that begins like loopback', ownPage('127.0.0.1.db.test'), 'name'],
+      ['a name that ends like loopback', ownPage('notlocalhost'), 'name'],
+      ['a name below localhost', ownPage('db.localhost:2379'), 'pass'],
+      ["a WebSocket library's default origin", ownPage('[fd00::1]:2379'), 'pass'],
       [
         'a trusted plain origin',
         { ...BY_NAME, ...SAME_ORIGIN, origin: 'http://db.test:2379' },
@@ -107,8 +108,8 @@ t.test('allowed origins pass', (t) => {
     [
       ['a named origin', { ...LOOPBACK, origin: 'https://app.test' }, 'pass'],
       ['its other scheme', { ...LOOPBACK, origin: 'http://app.test' }, 'site'],
-      ['a named host', { ...BY_NAME, ...CHROMIUM }, 'pass'],
-      ['another host', { host: 'site.test:2379', ...CHROMIUM }, 'name'],
+      ['a named host', ownPage('db.test:2379'), 'pass'],
+      ['another host', ownPage('site.test:2379'), 'name'],
     ],
     open,
   );

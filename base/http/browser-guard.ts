@@ -6,9 +6,9 @@
  *   Origin           on all but GET and HEAD, on WebSockets, and on readable cross-origin requests
  *   Sec-Fetch-Site   on the other requests, but only to HTTPS and to loopback
  *
- * That leaves a GET over plain HTTP. After DNS rebinding it is same-origin, so the page can read
- * the response. Only the browser's ordinary headers reveal it, and it is served only under a host
- * that no stranger's DNS can point here. Other clients may use any host name.
+ * That leaves a GET over plain HTTP, whose response a page can read after DNS rebinding. Nothing
+ * tells it from that of an operator or a health check, so it is served, as in etcd. So no plaintext
+ * port may give keys to a GET without a credential.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIP, type Socket } from 'node:net';
@@ -32,7 +32,6 @@ export interface ServedSocket extends Pick<Socket, 'remoteAddress'> {
 }
 
 const LOOPBACK = /^(127(\.\d+){3}|::1|(.+\.)?localhost)$/;
-const BROWSER_ENGINE = /^Mozilla\/5\.0 .*\b(AppleWebKit|Gecko)\//;
 
 const originsByConnection = new WeakMap<ServedSocket, Origins>();
 
@@ -45,14 +44,14 @@ export function allowOrigins(socket: ServedSocket, origins: Origins): void {
 export function browserRejection(request: RequestHead, socket: ServedSocket): string | undefined {
   const origin = header(request, 'origin');
   const site = header(request, 'sec-fetch-site');
-  if (origin === undefined && site === undefined && !isBrowserRead(request)) return undefined;
+  if (origin === undefined && site === undefined) return undefined;
   if (origin !== undefined && isAllowed(origin, socket)) return undefined;
 
   const host = header(request, 'host') ?? header(request, ':authority') ?? '';
   const own = `${socket.encrypted === true ? 'https' : 'http'}://${host}`;
   const hostName = host.replace(/:\d+$/, '').replace(/^\[(.*)]$/, '$1');
   const isOtherSite =
-    origin === undefined ? isEmbedded(request, hostName) : origin !== own && site !== 'same-origin';
+    origin === undefined ? isEmbedded(request) : origin !== own && site !== 'same-origin';
   if (isOtherSite) {
     return (
       `Rejected a request from a web page of ${origin ?? 'another site'}. ` +
@@ -117,31 +116,11 @@ export function passesBrowserGuard(request: IncomingMessage, response: ServerRes
   return true;
 }
 
-/**
- * Whether a GET or HEAD without `Sec-Fetch-Site` comes from a browser. Firefox lets a page replace
- * `User-Agent`, so the second test uses what it cannot change. Node's `fetch` sends a language too,
- * but always with `Sec-Fetch-Mode`, and Deno's offers neither of these encodings.
- */
-function isBrowserRead(request: RequestHead): boolean {
-  if (request.method !== 'GET' && request.method !== 'HEAD') return false;
-  if (BROWSER_ENGINE.test(header(request, 'user-agent') ?? '')) return true;
-  return (
-    header(request, 'accept-language') !== undefined &&
-    header(request, 'sec-fetch-mode') === undefined &&
-    /deflate|identity/.test(header(request, 'accept-encoding') ?? '')
-  );
-}
-
 /** Whether another site's page loads the URL, as for an image. A link that opens it does not. */
-function isEmbedded(request: RequestHead, hostName: string): boolean {
+function isEmbedded(request: RequestHead): boolean {
   const site = header(request, 'sec-fetch-site');
-  if (site === 'cross-site' || site === 'same-site') {
-    return header(request, 'sec-fetch-dest') !== 'document';
-  }
-  // On loopback, only an old browser omits the header, also for keelson's own page.
-  if (site !== undefined || LOOPBACK.test(hostName)) return false;
-  const isNavigation = header(request, 'upgrade-insecure-requests') !== undefined;
-  return isIP(hostName) !== 0 && !isNavigation;
+  const isOtherSite = site === 'cross-site' || site === 'same-site';
+  return isOtherSite && header(request, 'sec-fetch-dest') !== 'document';
 }
 
 /** Whether the server's certificate has the name that the client asked for. An address is none. */

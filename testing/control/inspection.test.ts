@@ -340,6 +340,7 @@ t.test('the page server checks token, host, origin, method and route', async (t)
   const cases: [number, RequestOptions][] = [
     [200, { headers: { ...headers, origin } }],
     [200, { headers: { ...headers, host: 'localhost:8080' } }],
+    [200, { headers: { ...headers, cookie: `other-program=${'a'.repeat(60_000)}` } }],
     [401, { headers: {} }],
     [401, { headers: { authorization: `${headers.authorization}0` } }],
     [403, { headers: { ...headers, host: 'localhost.example' } }],
