@@ -177,9 +177,11 @@ export const OPEN_FOLDERS: readonly string[] = [
 export const SIDE_DOORS: readonly string[] = [
   // The index would load `node:http2` into every process that listens.
   'base/http/browser-guard.ts',
+  'base/http/contain-faults.ts',
   'base/http/defer-handshake.ts',
   'base/http/request-body.ts',
   'base/http/send-turns.ts',
+  'base/http/upgrade-in-turn.ts',
   'raft/core/history.ts',
   'raft/core/lineage.ts',
   'raft/core/position.ts',
