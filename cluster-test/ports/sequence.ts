@@ -32,7 +32,7 @@ const ENDINGS = ['halfClose', 'halfClose', 'close', 'reset', 'reset', 'corrupt']
 /** The start of a TLS handshake that never completes. */
 const CLIENT_HELLO = Buffer.from('16030100c8010000c40303', 'hex');
 
-/** The same seed gives the same sequence, apart from the port's token. */
+/** A seed always gives one sequence, apart from the port's token. */
 export function drawSequence(random: Random, port: Port): Sequence {
   const isHttp2 = chance(random, port.hasHttp2 ? 0.4 : 0.05);
   const groups = isHttp2 ? http2Groups(random, port) : http1Groups(random, port);

@@ -10,7 +10,7 @@ export interface Port extends Audience {
   readonly hasHttp2: boolean;
   /** A client certificate that the port trusts. */
   readonly identity?: { readonly cert: string; readonly key: string };
-  /** Its share of the sequences. Default 1. */
+  /** The port's share of the sequences. Default 1. */
   readonly weight?: number;
   /** What a well-behaved client asks for and gets, if not the usual for its API. */
   readonly path?: string;
