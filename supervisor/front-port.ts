@@ -45,7 +45,7 @@ export function openFrontPort(options: FrontPortOptions): Promise<FrontPort> {
     ...TCP_KEEPALIVE,
   });
   containFaults(server, {
-    error: (message, fields) => options.log(`${message}: ${fields?.['cause']}`),
+    error: (message, fields) => options.log(`${message}: ${String(fields?.['cause'])}`),
   });
   server.maxConnections = CONNECTIONS_MAX;
   server.on('connection', (client) => balancer.accept(client));

@@ -32,7 +32,8 @@ const INPUT_EVENTS = new Set<string | symbol>(['data', 'message', 'stream']);
 /** For the servers that have no log. */
 const WARNINGS: FaultLogger = {
   // eslint-disable-next-line no-restricted-globals -- the only output that every program has
-  error: (message, fields) => process.emitWarning(`keelson: ${message}: ${fields?.['cause']}`),
+  error: (message, fields) =>
+    process.emitWarning(`keelson: ${message}: ${String(fields?.['cause'])}`),
 };
 
 /**

@@ -8,7 +8,7 @@ import type { Port } from './servers/port';
 import type { Servers } from './servers/servers';
 
 /** Most of a sequence's time is spent waiting. */
-const CONNECTIONS_MAX = 50;
+const CONNECTIONS_MAX = 80;
 
 /** The port that a seed goes to, and what it sends there. */
 export function drawCase(seed: number, ports: readonly Port[]): [Port, Sequence] {

@@ -50,7 +50,7 @@ export function open(port: Port, tls: Sequence['tls']): { tcp: Socket; socket: S
   const tcp = connect({ ...target, noDelay: true, allowHalfOpen: true }).on('error', ignore);
   if (tls === undefined) return { tcp, socket: tcp };
   const identity = tls.hasCertificate ? port.identity : undefined;
-  const secureContext = contexts.getOrInsertComputed(`${tls.version} ${identity?.cert}`, () =>
+  const secureContext = contexts.getOrInsertComputed(`${tls.version} ${identity?.cert ?? ''}`, () =>
     createSecureContext({ ...identity, maxVersion: tls.version }),
   );
   const options = { secureContext, ALPNProtocols: [...tls.protocols], rejectUnauthorized: false };

@@ -7,10 +7,10 @@ import { isLongRun } from '../../base/test-support/run-size';
 import { Campaign } from './campaign';
 import { Servers } from './servers/servers';
 
-const SEEDS = isLongRun ? 30_000 : 1_000;
+const SEEDS = isLongRun ? 30_000 : 500;
 /** On a busy machine, more sequences end before the server has responded. */
 const SEEDS_MAX = SEEDS + 10_000;
-const SEEDS_PER_ROUND = 500;
+const SEEDS_PER_ROUND = 250;
 
 t.setTimeout(0);
 

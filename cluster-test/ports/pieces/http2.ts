@@ -26,16 +26,19 @@ const CALLS = [
 export function http2Pieces(random: Random, audience: Audience): Buffer[] {
   const pieces = [PREFACE];
   if (chance(random, 0.7)) pieces.push(frame(FRAME.settings, 1, 0));
+  // Many of the other frames end the connection, so most connections get few of them.
+  const otherRate = random.pick([0, 0.15, 0.4]);
   let id = 1;
   for (let left = 1 + random.below(8); left > 0; left--, id += 2) {
     const isCall = audience.api === 'etcd' && chance(random, 0.7);
     const request = isCall ? drawCall(random, audience) : drawRequest(random, audience);
     const frames = requestFrames(random, id, request);
-    while (chance(random, 0.4)) {
+    while (chance(random, otherRate)) {
       const other = otherFrame(random, chance(random, 0.7) ? id : random.below(id + 3));
       frames.splice(1 + random.below(frames.length), 0, other);
     }
     pieces.push(...frames);
+    if (chance(random, 0.2)) pieces.push(resetFrame(random, 1 + 2 * random.below((id + 1) / 2)));
   }
   return pieces;
 }
@@ -84,8 +87,7 @@ function otherFrame(random: Random, id: number): Buffer {
     number,
   ]);
   return random.pick([
-    () => frameOf(FRAME.reset, 0, id, word(random.pick([0, 0, 2, 7, 8, 8, 255]))),
-    () => frameOf(FRAME.reset, 0, id, word(8)),
+    () => resetFrame(random, id),
     () => frameOf(FRAME.settings, 0, 0, setting),
     () => frameOf(FRAME.windowUpdate, 0, random.pick([0, id]), number),
     () => frameOf(FRAME.ping, random.below(2), 0, Buffer.from('02041010090e0707', 'hex')),
@@ -95,6 +97,10 @@ function otherFrame(random: Random, id: number): Buffer {
     () => frameOf(FRAME.headers, FLAG.endBoth, id, encodeField(['x-trailer', 'a'])),
     () => frameOf(random.below(17), random.below(256), id, noise(random, 16)),
   ])();
+}
+
+function resetFrame(random: Random, id: number): Buffer {
+  return frameOf(FRAME.reset, 0, id, word(random.pick([0, 0, 2, 7, 8, 8, 255])));
 }
 
 /** Cuts bytes into payloads of frames, mostly as few as can be. */
@@ -124,7 +130,9 @@ function encodeText(text: string): Buffer {
 }
 
 function frameOf(type: number, flags: number, id: number, payload: Buffer): Buffer {
-  return frame(type, flags, id, payload.toString('hex'));
+  const head = frame(type, flags, id);
+  head.writeUIntBE(payload.length, 0, 3);
+  return Buffer.concat([head, payload]);
 }
 
 /** Four bytes, the highest first. */

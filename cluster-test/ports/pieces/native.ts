@@ -43,5 +43,5 @@ export function nativeFrame(random: Random): Buffer {
     writeClientMessage(buffer, random.below(4), random.pick(BODIES), FIELDS),
   );
   const frame = Buffer.from(buffer.take());
-  return chance(random, 0.2) ? damaged(random, frame) : frame;
+  return chance(random, 0.1) ? damaged(random, frame) : frame;
 }

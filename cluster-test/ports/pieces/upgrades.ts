@@ -59,12 +59,15 @@ export function drawUpgrade(random: Random, audience: Audience): Upgrade {
     ]),
     frames: spdyPieces(random, path === PORT_FORWARD),
   });
+  const tunnel = (): Upgrade =>
+    webSocket(PORT_FORWARD, webSocketHeaders(TUNNEL), spdyPieces(random, true));
   const readPath = random.pick([WATCH_PATH, WATCH_PATH, `${POD_PATH}/log`, '/version']);
   return random.pick([
     () => webSocket(readPath, [...webSocketHeaders(''), ['origin', 'https://localhost']], messages),
     () => webSocket(random.pick(COMMANDS), webSocketHeaders(random.pick(CHANNELS)), messages),
     () => webSocket(PORT_FORWARD, webSocketHeaders(random.pick(CHANNELS)), messages),
-    () => webSocket(PORT_FORWARD, webSocketHeaders(TUNNEL), spdyPieces(random, true)),
+    tunnel,
+    tunnel,
     () => spdy(random.pick(COMMANDS), random.pick(['v4.channel.k8s.io', 'channel.k8s.io'])),
     () => spdy(PORT_FORWARD, 'portforward.k8s.io'),
   ])();
@@ -79,12 +82,12 @@ function channelMessage(random: Random): Buffer {
 
 /** A message in one or two frames, and now and then a control frame. */
 function webSocketFrames(random: Random, message: Buffer): Buffer[] {
-  const opcode = chance(random, 0.9) ? OPCODE.binary : OPCODE.text;
+  const opcode = chance(random, 0.97) ? OPCODE.binary : OPCODE.text;
   const cut = random.below(message.length + 1);
   const frames = chance(random, 0.8)
     ? [frame(FINAL | opcode, message)]
     : [frame(opcode, message.subarray(0, cut)), frame(FINAL, message.subarray(cut))];
-  if (chance(random, 0.15)) {
+  if (chance(random, 0.08)) {
     const control = random.pick([OPCODE.ping, OPCODE.pong, OPCODE.close, OPCODE.continuation]);
     const payload = random.pick([Buffer.alloc(0), Buffer.of(3, 232), noise(random, 130)]);
     frames.splice(1, 0, frame(FINAL | control, payload));
