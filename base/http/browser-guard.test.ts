@@ -21,7 +21,7 @@ function check(t: Test, cases: readonly Case[], socket: ServedSocket, method = '
   }
 }
 
-const plain = (): ServedSocket => ({ remoteAddress: '127.0.0.1' });
+const plain = (): ServedSocket => ({ remoteAddress: '10.0.0.2' });
 
 t.test('other clients pass under any host name', (t) => {
   const clients: Readonly<Record<string, Headers>> = {
@@ -58,6 +58,24 @@ t.test('a GET without Origin', (t) => {
     ],
     plain(),
   );
+  t.end();
+});
+
+t.test('a browser on this machine reads under no foreign name', (t) => {
+  for (const remoteAddress of ['127.0.0.1', '::1', '::ffff:127.0.0.1']) {
+    check(
+      t,
+      [
+        ['rebinding', { ...BY_NAME, ...CHROMIUM }, 'name'],
+        ['with a forged User-Agent', { ...BY_NAME, ...LANGUAGE, 'user-agent': 'node' }, 'name'],
+        ['with a Range', { ...BY_NAME, ...LANGUAGE, 'accept-encoding': 'identity' }, 'name'],
+        ["a probe with a browser's headers", { ...LOOPBACK, ...CHROMIUM }, 'pass'],
+        ['Node', { ...BY_NAME, ...LANGUAGE, 'sec-fetch-mode': 'cors' }, 'pass'],
+        ['curl', { ...BY_NAME, 'user-agent': 'curl/8' }, 'pass'],
+      ],
+      { remoteAddress },
+    );
+  }
   t.end();
 });
 

@@ -6,9 +6,11 @@
  *   Origin           on all but GET and HEAD, on WebSockets, and on readable cross-origin requests
  *   Sec-Fetch-Site   on the other requests, but only to HTTPS and to loopback
  *
- * That leaves a GET over plain HTTP, whose response a page can read after DNS rebinding. Nothing
- * tells it from that of an operator or a health check, so it is served, as in etcd. So no plaintext
- * port may give keys to a GET without a credential.
+ * That leaves a GET over plain HTTP, whose response a page can read after DNS rebinding. On
+ * loopback, where the ports listen by default, a browser has no need of another name, so its
+ * ordinary headers reveal such a page. From another machine, nothing tells it from an operator or a
+ * health check, so it is served. No plaintext port may therefore give keys to a GET without a
+ * credential.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIP, type Socket } from 'node:net';
@@ -32,6 +34,7 @@ export interface ServedSocket extends Pick<Socket, 'remoteAddress'> {
 }
 
 const LOOPBACK = /^(127(\.\d+){3}|::1|(.+\.)?localhost)$/;
+const BROWSER_ENGINE = /^Mozilla\/5\.0 .*\b(AppleWebKit|Gecko)\//;
 
 const originsByConnection = new WeakMap<ServedSocket, Origins>();
 
@@ -44,7 +47,9 @@ export function allowOrigins(socket: ServedSocket, origins: Origins): void {
 export function browserRejection(request: RequestHead, socket: ServedSocket): string | undefined {
   const origin = header(request, 'origin');
   const site = header(request, 'sec-fetch-site');
-  if (origin === undefined && site === undefined) return undefined;
+  if (origin === undefined && site === undefined && !isLocalBrowserRead(request, socket)) {
+    return undefined;
+  }
   if (origin !== undefined && isAllowed(origin, socket)) return undefined;
 
   const host = header(request, 'host') ?? header(request, ':authority') ?? '';
@@ -114,6 +119,22 @@ export function passesBrowserGuard(request: IncomingMessage, response: ServerRes
   const cors = corsHeaders(request, socket);
   if (cors !== undefined) response.setHeaders(new Map(Object.entries(cors)));
   return true;
+}
+
+/**
+ * Whether a GET or HEAD without `Sec-Fetch-Site` comes from a browser on this machine. Firefox lets
+ * a page replace `User-Agent`, so the second test uses what it cannot change. Node's `fetch` sends
+ * a language too, but always with `Sec-Fetch-Mode`, and Deno's offers neither of these encodings.
+ */
+function isLocalBrowserRead(request: RequestHead, { remoteAddress = '' }: ServedSocket): boolean {
+  if (request.method !== 'GET' && request.method !== 'HEAD') return false;
+  if (!LOOPBACK.test(remoteAddress.replace(/^::ffff:/, ''))) return false;
+  if (BROWSER_ENGINE.test(header(request, 'user-agent') ?? '')) return true;
+  return (
+    header(request, 'accept-language') !== undefined &&
+    header(request, 'sec-fetch-mode') === undefined &&
+    /deflate|identity/.test(header(request, 'accept-encoding') ?? '')
+  );
 }
 
 /** Whether another site's page loads the URL, as for an image. A link that opens it does not. */

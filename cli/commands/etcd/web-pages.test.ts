@@ -84,9 +84,14 @@ t.test('only the pages that --cors names can call', { skip: missingChromium }, a
   const page = await (await launchChromium(t)).newPage({ ignoreHTTPSErrors: true });
   const before = await revision();
   const puts = [client, secure].map((url) => `${url}/v3/kv/put`);
-  const plainPages = [`${client}/metrics`, `${metrics}/metrics`, `${peer}/version`];
-  const guardedPages = [`${secure}/metrics`, `${api}/version`, new URL('/app.js', ui.link).href];
-  const reads = [...plainPages, ...guardedPages];
+  const reads = [
+    `${client}/metrics`,
+    `${secure}/metrics`,
+    `${metrics}/metrics`,
+    `${peer}/version`,
+    `${api}/version`,
+    new URL('/app.js', ui.link).href,
+  ];
 
   await page.goto(`http://site.test:${port}`);
   for (const url of [...puts, api]) {
@@ -105,21 +110,15 @@ t.test('only the pages that --cors names can call', { skip: missingChromium }, a
     headers: { 'user-agent': 'node', 'accept-language': '', 'sec-fetch-mode': 'cors' },
     referrerPolicy: 'no-referrer',
   };
-  for (const url of plainPages.map(named)) {
-    t.equal((await page.goto(url))?.status(), 200, `a user opens ${url}`);
-    t.equal(await pageFetch(page, url, PUT), 403);
-  }
-  for (const url of guardedPages.map(named)) {
+  for (const url of reads.map(named)) {
     t.equal((await page.goto(url))?.status(), 403, `after rebinding: ${url}`);
     // The inspection page's own policy allows these too.
     for (const init of [{}, disguise, PUT]) t.equal(await pageFetch(page, url, init), 403);
   }
-  await page.goto(named(`${client}/version`));
+  await page.goto(named(client));
   t.equal(await pageFetch(page, '/v3/kv/put', PUT), 403);
   t.equal(await pageSocket(page, named(client), 'keelson-kv.v1'), 'blocked');
-  t.not(await pageFetch(page, '/v3/kv/range?key=aw=='), 200, 'a GET reads no key');
-  const reason = await page.evaluate("fetch('/', { method: 'POST' }).then((it) => it.text())");
-  t.match(reason, 'Use the IP address or localhost, or add that origin to --cors');
+  t.match(await page.content(), 'Use the IP address or localhost, or add that origin to --cors');
   t.strictSame([await revision(), apiRequests], [before, 0], 'nothing has got through');
 
   for (const url of reads) t.equal((await page.goto(url))?.status(), 200, `a user opens ${url}`);
