@@ -78,12 +78,14 @@ export async function replay(
   for (const entry of entries) await applyEntry(state, entry, doubts, memberId);
   if (afterGap === undefined) return;
   doubts.keys.lostWrites.add(ALL_KEYS);
-  // The file follows an `auth enable` by a moment. That needs root, and gives later writes a user.
+  // The file follows an `auth enable` by a moment. That needs root, whose creation raises the
+  // revision that the callers of later writes name.
+  const { users, revision } = state.auth();
   const mayHaveAuth =
     doubts.isAuthInDoubt ||
     hasSeenAuth ||
-    state.auth().users.has(ROOT) ||
-    afterGap.some((entry) => decodeEntry(entry).command?.caller !== undefined);
+    users.has(ROOT) ||
+    afterGap.some((entry) => (decodeEntry(entry).command?.caller?.authRevision ?? 0) > revision);
   doubts.loseTrack();
   doubts.authSwitch = mayHaveAuth;
   for (const entry of afterGap) await applyEntry(state, entry, doubts, memberId);

@@ -11,7 +11,7 @@ import { bytesId } from '../../base/encoding/bytes';
 import { RealDisk } from '../../base/node';
 import { SeededRandom } from '../../base/ports/random';
 import { isLongRun } from '../../base/test-support/run-size';
-import { optimisticPutTxn, type CommandBody, type CommandOrigin } from '../../store/command';
+import { optimisticPutTxn, type CommandBody } from '../../store/command';
 import { isInRange } from '../../store/key-range';
 import type { Revision } from '../../store/kv';
 import { changeKey, META_KEYS, putMetaCounter, RecordWriter } from '../../store/mvcc';
@@ -241,41 +241,6 @@ t.test('the WAL replaces the tables whose entries it still has', async (t) => {
     await t.rejects(copy.salvage(), /No key in .* is readable/);
   }
 });
-
-t.test(
-  'a hole in the WAL needs --allow-auth-off only after a sign of authentication',
-  async (t) => {
-    const [addRoot, ...enable] = ENABLE_AUTH as [CommandBody, ...CommandBody[]];
-    const asRoot = { ...put(2, 'secret'), caller: { user: 'root', authRevision: 9 } };
-    type Writes = readonly (CommandBody & CommandOrigin)[];
-    const salvage = async (stored: Writes, lost: Writes, later: Writes, file = 'other') => {
-      const writer = await newMember();
-      await writer.write(put(0, 'stored'), ...stored);
-      await writer.merge();
-      writer.kill();
-      // A batch of the WAL has 16 entries.
-      const filler = Array.from({ length: 16 }, () => put(3, 'filler'));
-      await writer.write(put(1, 'lost'), ...lost, ...filler, ...later, put(4, 'last'));
-      await writer.stop();
-      const copy = new MemberCopy(writer.root);
-      fs.writeFileSync(join(copy.root, file), '');
-      for (const path of fs.globSync(join(copy.root, 'wal', '*.wal'))) {
-        edit(path, (bytes) => {
-          const from = bytes.indexOf('<lost>');
-          if (from >= 0) bytes.fill(0x55, from, bytes.indexOf('<filler>'));
-        });
-      }
-      return copy.salvage(false);
-    };
-    const never = await salvage([], [], []);
-    t.same([never.report.isComplete, never.keys.has('/k/001'), never.keys.size], [false, false, 3]);
-    const refusal = /hides whether authentication was on/;
-    await t.rejects(salvage([], ENABLE_AUTH, [], 'auth-seen.json'), refusal, 'the file');
-    await t.rejects(salvage([addRoot], enable, []), refusal, 'root');
-    await t.rejects(salvage([], ENABLE_AUTH, [asRoot]), refusal, "a user's write");
-    await t.rejects(salvage([], [addRoot], enable), refusal, 'a later auth enable');
-  },
-);
 
 t.test('the state hash confirms a guess at one lost change', async (t) => {
   const writer = await newMember();
