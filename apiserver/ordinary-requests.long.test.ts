@@ -186,7 +186,7 @@ t.test('a selector may be long, and have stray commas and empty values', async (
     { labelSelector: 'empty in (,a)' },
     { labelSelector: `n in (${times(5000, String).join()})` },
   ]) {
-    const search = new URLSearchParams(query as Record<string, string>).toString();
+    const search = new URLSearchParams(query).toString();
     t.match(
       (await api.get(`${maps}?${search}`)).json,
       { items: { length: 1 } },

@@ -240,7 +240,8 @@ t.test('a watch outlasts an outage of the token webhook, but not a verdict (K67)
   const watchAs = (token: string) => api.watch(`${maps}?watch=1&timeoutSeconds=9999`, as(token));
   remote.review = () => Promise.resolve({ authenticated: true, user: { username: 'w' } });
   const exp = clock.wallMs() / 1000 + 3600;
-  const [kept, lockedOut] = [await watchAs('t'), await watchAs(await sign({ exp }))];
+  const kept = await watchAs('t');
+  const lockedOut = await watchAs(await sign({ exp }));
 
   remote.review = () => Promise.reject(new WebhookError('connection refused'));
   authenticator.use(configOf(`${USERNAME}, userValidationRules: [{expression: "false"}]`));

@@ -181,7 +181,8 @@ t.test('a plain pattern accepts a full body of any script within the budget', (t
 
 t.test('a pattern with more states than the cache holds still gives the right verdicts', (t) => {
   const pattern = '^.{1,400}/.{1,400}$';
-  const [{ matches }, peer] = [compiledOf(pattern), new RegExp(pattern, 'u')];
+  const { matches } = compiledOf(pattern);
+  const peer = new RegExp(pattern, 'u');
   const texts = textsOf([...Array<string>(300).fill('a'), '/', '😀'], 500, 600);
   const spend = limitedSteps(10_000_000);
   const verdicts = texts.map((text) => matches(text, spend));

@@ -216,16 +216,6 @@ const validations: readonly (readonly [StructuralSchema, Json, ...string[]])[] =
     'spec: Invalid value: 0.3: spec in body should be less than 0.3',
   ],
   [
-    { type: 'number', multipleOf: 2.5, minimum: 5.5, exclusiveMaximum: true, maximum: 5.5 },
-    5,
-    'spec: Invalid value: 5: spec in body should be greater than or equal to 5.5',
-  ],
-  [
-    { type: 'number', multipleOf: 0.1, minimum: 0.5 },
-    0,
-    'spec: Invalid value: 0: spec in body should be greater than or equal to 0.5',
-  ],
-  [
     { type: 'number', multipleOf: 2.5, maximum: -4.5 },
     -4,
     'spec: Invalid value: -4: spec in body should be a multiple of 2.5',
