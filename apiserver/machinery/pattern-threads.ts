@@ -16,7 +16,10 @@ const SEARCH_VISITS = 3;
 
 /** Where an instruction lies in the optional part of a repetition such as `.{1,1000}`. */
 interface Repetition {
-  /** The same for all instructions that repeat one set of characters before one continuation. */
+  /**
+   * An ID that is shared by all instructions that repeat one set of characters before one
+   * continuation.
+   */
   readonly id: number;
   /** How many more characters it may consume. */
   readonly left: number;

@@ -228,7 +228,7 @@ export const DOORS: readonly (readonly [pattern: RegExp, allowed: RegExp])[] = [
   [/\/bundled\/croner$/, /^workloads\/batch\/cron-job\/schedule\.ts$/],
   [/\/bundled\/csv-parse$/, /^apiserver\/auth\/token-file\.ts$/],
   [/\/bundled\/sorted-btree$/, /^base\/collections\/ordered-map\.ts$/],
-  [/\/bundled\/re2js$/, /^apiserver\/machinery\/re2\.ts$/],
+  [/\/bundled\/re2js$/, /^apiserver\/machinery\/(re2|pattern-alphabet)\.ts$/],
   // A snapshot file is at a path that the user chooses, outside any member's `Disk`.
   [/^node:fs(\/promises)?$/, /^base\/(node|files)\/|^backup\/file\/snapshot-file\.ts$/],
   [/^node:(fs|worker_threads)/, /^base\/node\//],
