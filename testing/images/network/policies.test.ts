@@ -326,7 +326,8 @@ void t.test(
       await k.clock.advance(0);
       const fieldSelector = 'involvedObject.kind=NetworkPolicy';
       const events = await k.list({ resource: 'events', namespace: 'default', fieldSelector });
-      return events.map(({ metadata }) => metadata.name.split('.')[0]).sort();
+      const names = events.map(({ metadata }) => (metadata as { name: string }).name);
+      return names.map((name) => name.split('.')[0]).sort();
     };
     await addPolicy('deny', {});
     await addPolicy('allow-all', { ingress: [{}], egress: [{}] });
