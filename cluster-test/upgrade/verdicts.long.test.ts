@@ -47,7 +47,8 @@ function takeOver(code: Code, random: SeededRandom, from: support.Bench): Promis
 async function runSeed(seed: number, released: Code): Promise<void> {
   const random = new SeededRandom(`verdicts ${seed}`);
   const commands = new released.Commands(random);
-  let [old, current] = [await open(released, random), await open(CURRENT, random)];
+  let old = await open(released, random);
+  let current = await open(CURRENT, random);
   for (const each of [old, current]) await each.apply(...commands.setUp());
   const next = () => (seed % 2 === 0 ? commands.next(old.store.auth().revision) : commands.body());
   for (let step = 0; step < 60; step++) {

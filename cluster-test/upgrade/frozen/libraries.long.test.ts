@@ -19,7 +19,8 @@ for (const form of LIBRARIES) {
       const folder = join(opening.folder, 'restored');
       await restoreStore(file, { directory: join(folder, 'data') }, { bumpRevision: 0 });
       // A sole store has no port, at which users could log in.
-      const { access: _, ...recorded } = recordedListing(opening.folder) as { access?: unknown };
+      const recorded = recordedListing(opening.folder) as { access?: unknown };
+      delete recorded.access;
       expectListing(t, await ALONE.list({ ...opening, folder }), recorded);
     }
   });

@@ -71,7 +71,8 @@ export async function readListing(reader: Reader): Promise<Listing> {
 
 /** A binary search, because a restored store begins at a very high revision. */
 async function findOldestRevision(reader: Reader, current: number): Promise<number> {
-  let [compacted, readable] = [0, current];
+  let compacted = 0;
+  let readable = current;
   while (readable - compacted > 1) {
     const middle = compacted + Math.floor((readable - compacted) / 2);
     if ((await reader.list(middle)) === undefined) compacted = middle;

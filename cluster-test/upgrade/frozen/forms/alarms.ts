@@ -41,7 +41,9 @@ async function write(run: Run): Promise<void> {
 /** With the usual quota, the member must clear its own alarm, and leave the others. */
 async function list(opening: Opening): Promise<readonly unknown[]> {
   const raised = await withMember(opening, [SMALL_QUOTA], async (client) => {
-    const rejection = await client.put('/new', '').catch((error: Error) => error.message);
+    const rejection = await client
+      .put('/new', '')
+      .catch((error: unknown) => (error as Error).message);
     return { alarms: await alarmLines(client), rejection };
   });
   return withMember(opening, [], async (client) => {
