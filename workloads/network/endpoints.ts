@@ -37,7 +37,9 @@ export function endpointsController(context: SimulationContext): Controller {
       const service = services.get(key);
       const stored = allEndpoints.get(key);
       if (service === undefined) {
-        if (stored !== undefined && isOurs(stored)) await client.delete(ENDPOINTS, stored);
+        if (stored === undefined || !isOurs(stored)) return undefined;
+        // The lister also lacks a Service that is undecodable, and then this read fails.
+        if (!(await client.get(SERVICES, key))) await client.delete(ENDPOINTS, stored);
         return undefined;
       }
       const draft =

@@ -31,6 +31,10 @@ export function mirroringController(context: SimulationContext): Controller {
       const endpoints = allEndpoints.get(key);
       const service = services.get(key);
       if (!endpoints || !service || service.spec.selector !== undefined || optsOut(endpoints)) {
+        if (!writer.has(key)) return undefined;
+        // The listers also lack an object that is undecodable, and then its read fails.
+        if (!endpoints) await context.client.get(ENDPOINTS, key);
+        if (!service) await context.client.get(SERVICES, key);
         await writer.clear(key);
         return undefined;
       }

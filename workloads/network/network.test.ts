@@ -11,6 +11,7 @@ import {
   type EndpointSlice,
   type ServiceSpec,
 } from '../../apiserver/controllers';
+import { utf8 } from '../../base/encoding/bytes';
 import { startSimulation, type Simulation } from '../test-support';
 import { packSlices } from './packing';
 
@@ -186,3 +187,38 @@ t.test('load balancers and Ingresses get an address', async (t) => {
   t.same(await statusOf(sim.client.create(INGRESS_CLASSES, nginx)), status);
   t.same(sim.warnings, [], 'no write of any test was rejected');
 });
+
+t.test(
+  'an undecodable Service or Endpoints object keeps its copies until it is deleted',
+  async (t) => {
+    const controllers = ['endpoints', 'endpointslice-mirroring'];
+    const first = await startSimulation(t, { controllers });
+    const ports = [{ port: 80 }];
+    await first.client.create(SERVICES, { ...named('a'), spec: { ports, selector: { app: 'a' } } });
+    for (const name of ['b', 'c']) {
+      await first.client.create(SERVICES, { ...named(name), spec: { ports } });
+      const subsets = [{ addresses: [{ ip: '192.0.2.1' }], ports }];
+      await first.client.create(ENDPOINTS, { ...named(name), subsets });
+    }
+    await first.idle();
+    await first.api.close();
+    const { kv } = first.api;
+    const keys = ['specs/default/a', 'specs/default/b', 'endpoints/default/c'].map((path) =>
+      utf8(`/registry/services/${path}`),
+    );
+    for (const key of keys) await kv.commit([{ key, value: utf8('no object') }]);
+    const { api, client, advance } = await startSimulation(t, { controllers, server: { kv } });
+    const copies = async () => [
+      (await client.get(ENDPOINTS, 'default/a')) !== undefined,
+      (await client.list(ENDPOINT_SLICES, { labelSelector: 'kubernetes.io/service-name in (b,c)' }))
+        .length,
+    ];
+    await advance(5_000);
+    t.same(await copies(), [true, 2]);
+    for (const path of ['services/a', 'services/b', 'endpoints/c']) {
+      await api.delete(`/api/v1/namespaces/default/${path}`);
+    }
+    await advance(10_000);
+    t.same(await copies(), [false, 0]);
+  },
+);

@@ -50,6 +50,11 @@ export class SliceWriter {
     this.#slicesOf = context.lister(ENDPOINT_SLICES).index(manager, serviceKeys);
   }
 
+  /** Whether a Service has slices. */
+  has(key: string): boolean {
+    return this.#slicesOf(key).length > 0;
+  }
+
   /** Deletes the slices of a Service. */
   async clear(key: string): Promise<void> {
     await this.#delete(this.#slicesOf(key));
