@@ -10,6 +10,8 @@ import { kindOf, OPS, type CompiledProgram, type Instruction } from './pattern-i
 export const ASCII = 128;
 /** With more different sets of characters, each range is a class: merging them is quadratic. */
 const MERGED_SETS_MAX = 256;
+/** The steps of comparing a character with one set. */
+const SET_STEPS = 2;
 
 /** The classes of a program's characters. They are numbered from 1, as they are first met. */
 export class Alphabet {
@@ -40,10 +42,13 @@ export class Alphabet {
     this.#classes = new Uint32Array(ASCII + this.#starts.length);
   }
 
-  classOf(character: number): number {
+  /** The first character of a range is compared with every set, which `spend` is charged for. */
+  classOf(character: number, spend: (steps: number) => void): number {
     const range = character < ASCII ? character : this.#rangeOf(character);
     const known = this.#classes[range] ?? 0;
-    return known > 0 ? known : this.#classify(range, character);
+    if (known > 0) return known;
+    if (this.#sets.length <= MERGED_SETS_MAX) spend(this.#sets.length * SET_STEPS);
+    return this.#classify(range, character);
   }
 
   #rangeOf(character: number): number {

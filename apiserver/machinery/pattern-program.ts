@@ -59,7 +59,7 @@ export class PatternProgram {
     let steps = 0;
     for (let i = 0; ;) {
       const character = characterAt(text, i);
-      const id = character === NOTHING ? END : this.#alphabet.classOf(character);
+      const id = character === NOTHING ? END : this.#alphabet.classOf(character, spend);
       steps += character < ASCII ? STEPS.ascii : STEPS.otherCharacter;
       const next = state.leadsTo[id] ?? this.#learn(state, id, character, spend);
       if (typeof next !== 'object') {

@@ -211,6 +211,17 @@ t.test('a Unicode class is charged where it is written, not where it is repeated
   t.end();
 });
 
+t.test('sorting new characters into classes is charged, once', (t) => {
+  const all = rangeOf(0x20000, 4_000);
+  const scattered = all.filter((_, i) => i % 2 === 0).join('');
+  const { matches } = compiledOf(`[${scattered}]${rangeOf(0x4e00, 250).join('')}`);
+  const text = all.join('');
+  t.throws(() => matches(text, limitedSteps(100_000)), StepsExceeded);
+  t.notOk(matches(text, limitedSteps(3_000_000)));
+  t.notOk(matches(text, limitedSteps(100_000)));
+  t.end();
+});
+
 t.test('an anchored search ends at the first character that fails it', (t) => {
   t.notOk(compiledOf('(^[0-9]+)$').matches('a'.repeat(100_000), limitedSteps(100)));
   t.end();
