@@ -24,7 +24,7 @@ import { ServerConnection } from './server/server-connection';
 import { readServerFrame, writeServerMessage } from './codec/server-codec';
 import { ServerWatch } from './server/server-watch';
 import type { WatchEvents } from './server/watch-outbox';
-import type { ServedStore } from './server/watch-source';
+import type { ServedStore, WatchSink } from './server/watch-source';
 
 const NONE = 0 as Revision;
 const KEY = utf8('k');
@@ -206,6 +206,32 @@ t.test('a small response passes large ones, which wait outside the link', async 
   t.equal(kinds().length, 9);
 });
 
+t.test('a large event holds up no watch on a link that never reports a drain', async (t) => {
+  const { link, offers } = await watched(2);
+  t.same(offers(3_000_000), [true, true]);
+  await turn();
+  t.equal(link.frames.filter(({ length }) => length > 2_000_000).length, 2);
+});
+
+t.test('a watch gets a turn at each drain, while large responses keep the link full', async (t) => {
+  const keyValue = pairOf(new Uint8Array(3_000_000));
+  const get = () => Promise.resolve({ revision: NONE, keyValue });
+  const { link, connection, offers, resumes } = await watched(1, { get });
+  link.bufferedBytes = keyValue.value.length;
+  connection.onFrame(frameOf(GET, 3));
+  await turn();
+  t.same(offers(100), [false]);
+  for (const drains of [1, 2]) {
+    connection.onDrain();
+    await turn();
+    t.equal(resumes(), drains);
+    t.same([offers(100), offers(100)], [[true], [false]], 'one batch');
+  }
+  link.bufferedBytes = WIRE_LIMITS.linkBufferedBytesMax + 1;
+  connection.onDrain();
+  t.same([resumes(), offers(100)], [2, [false]], 'but none on a link that is not read either');
+});
+
 t.test('responses share a frame until the link has handled its input', async (t) => {
   const { link, connection } = await connected({ currentRevision: () => Promise.resolve(NONE) });
   const due: (() => void)[] = [];
@@ -289,6 +315,26 @@ async function connected(store: Partial<ServedStore>) {
   });
   await turn();
   return { link, connection };
+}
+
+/** A connection with watches. `offers` gives each an event, and tells which of them took it. */
+async function watched(count: number, store: Partial<ServedStore> = {}) {
+  const sinks: WatchSink[] = [];
+  let resumes = 0;
+  const nothing = (): void => undefined;
+  const { link, connection } = await connected({
+    ...store,
+    openWatch: (_range, startRevision, sink) => {
+      sinks.push(sink);
+      return { startRevision, resume: () => void resumes++, progressAt: nothing, close: nothing };
+    },
+  });
+  const filter = { noPuts: false, noDeletes: false, noPrevious: false };
+  const watch = { range: ALL, startRevision: NONE, filter, fragments: false };
+  connection.onFrame(frameOf({ kind: 'watch', ...watch }, count));
+  const offers = (bytes: number): boolean[] =>
+    sinks.map((sink) => sink.offer({ kind: 'events', revision: NONE, events: [eventOf(bytes)] }));
+  return { link, connection, offers, resumes: () => resumes };
 }
 
 /** Waits until settled promises have run and this turn's frame has left. */

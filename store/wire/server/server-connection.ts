@@ -52,6 +52,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   #requests = 0;
   #isFirstMessage = true;
   #isPaused = false;
+  /** No events have been written since the last drain. */
+  #isTurnOfWatches = false;
   #isClosed = false;
 
   constructor(link: Link, context: ServerContext) {
@@ -117,6 +119,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#split.onDrain();
     this.#held.onDrain();
     this.#steer();
+    this.#isTurnOfWatches = true;
     if (!this.isCongested()) this.#watches.unblock();
   }
 
@@ -138,8 +141,12 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#link.close(1001, 'replica is shutting down');
   }
 
+  /** One part passes for each drain, or large responses that keep the link full would starve it. */
   isCongested(): boolean {
-    return this.#holdsMoreThan(BACKLOG_BYTES_MAX.events);
+    const { linkBufferedBytesMax } = WIRE_LIMITS;
+    return this.#holdsMoreThan(
+      this.#isTurnOfWatches ? linkBufferedBytesMax : BACKLOG_BYTES_MAX.events,
+    );
   }
 
   write(id: number, body: ServerBody, trace?: RequestTrace): void {
@@ -154,8 +161,11 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   }
 
   writeEvents(watchId: number, part: WatchEvents): void {
+    this.#isTurnOfWatches = false;
     this.#outbox.addEvents(watchId, part);
-    this.#cork.touch();
+    // What is only collected must never congest: a link within a process reports no drain.
+    if (this.#outbox.bytes > BACKLOG_BYTES_MAX.events / 2) this.#cork.flush();
+    else this.#cork.touch();
   }
 
   writeProgress(requestId: number, watchId: number, revision: Revision): void {
