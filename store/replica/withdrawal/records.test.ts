@@ -40,6 +40,9 @@ t.test('a record covers the certificates of its member, and none that others nee
   }
   const own = { dnsNames: ['c', memberIdName(REMOVED)] };
   t.ok(isWithdrawn(own, marks, tableOf('c')), 'only its successor remains');
+  const shared = { dnsNames: ['a', 'b', 'c', memberIdName(REMOVED)] };
+  t.notOk(isWithdrawn(shared, marks, tableOf('a', 'b', 'd')), 'shared, and a new member is added');
+  t.ok(isWithdrawn(shared, marks, tableOf('d', 'e')), 'none of its members remains');
   const all = new Set(['name=a', 'name=b']);
   t.notOk(isWithdrawn({ dnsNames: ['a', 'b'] }, all, tableOf('a', 'b')), 'each was replaced');
   t.end();

@@ -75,13 +75,13 @@ export function isWithdrawn(
   const withdrawn = names.filter((name) => marks.has(`name=${name}`));
   const inUse = names.filter((name) => remaining.includes(name));
   const ids = names.flatMap((name) => ID_NAME.exec(name)?.[1] ?? []);
+  const namedMembers = inUse.length > 0 ? new Set([...withdrawn, ...inUse]).size : 0;
   if (ids.length > 0) {
-    // One name does not show sharing here: a member's own also has its host, which may be a name.
+    // Two names do not show sharing here: a member's own also has its host, which may be a name.
     const isOfAll =
       remaining.every((name) => inUse.includes(name)) &&
       inUse.some((name) => !withdrawn.includes(name));
-    return !isOfAll && ids.every((id) => marks.has(`id=${id}`));
+    return !isOfAll && namedMembers <= 2 && ids.every((id) => marks.has(`id=${id}`));
   }
-  const isShared = inUse.length > 0 && new Set([...withdrawn, ...inUse]).size > 1;
-  return withdrawn.length > 0 && !isShared;
+  return withdrawn.length > 0 && namedMembers <= 1;
 }
