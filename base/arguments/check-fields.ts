@@ -92,7 +92,8 @@ export function checkArgument(caller: string, name: string, value: unknown, rule
 /**
  * Returns a copy of the options that are set; an undefined one counts as absent. Throws a
  * `TypeError` that starts with `caller` for an unknown option, or a value that breaks its rule.
- * Spread or serialize only that copy: the original may have inherited options, as a class's getters.
+ * Spread or serialize only that copy: the original may have inherited options, as a class's
+ * getters.
  */
 export function checkFields<Options>(
   caller: string,

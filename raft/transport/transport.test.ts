@@ -3,6 +3,7 @@
  * and links that close (N9).
  */
 import t from 'tap';
+import { RELEASE_NUMBER } from '../../base/releases';
 import { nullLogger } from '../../base/ports/logger';
 import { observeMarks } from '../../base/mark';
 import { SimNetwork, Simulator, type SimProcess } from '../../base/test-support/simulator';
@@ -281,34 +282,25 @@ t.test('a malformed or misrouted frame closes only its link (R93, N6)', async (t
   const hello = {
     versionMin: 1,
     versionMax: 1,
+    release: RELEASE_NUMBER,
     clusterId: '00000000000000c1',
     memberId: B,
     logId: A,
     address: '',
+    expectedPeerId: A,
+    incarnation: 1,
+    storeSchema: 1,
   };
-  const good = encodeHello({ ...hello, expectedPeerId: A, incarnation: 1, storeSchema: 1 });
+  const good = encodeHello(hello);
   const knocks: [string, Uint8Array[], number][] = [
     ['garbage', [new Uint8Array([1, 2, 3])], CLOSE_CODES.frameInvalid],
     ['a batch first', [encodeBatch([beat(B, A)])], CLOSE_CODES.frameInvalid],
     ['hello twice', [good, good], CLOSE_CODES.frameInvalid],
     ['nothing', [], CLOSE_CODES.helloTimeout],
-    [
-      'for another member',
-      [encodeHello({ ...hello, expectedPeerId: B, incarnation: 1, storeSchema: 1 })],
-      CLOSE_CODES.otherMember,
-    ],
+    ['for another member', [encodeHello({ ...hello, expectedPeerId: B })], CLOSE_CODES.otherMember],
     [
       'another version',
-      [
-        encodeHello({
-          ...hello,
-          versionMin: 2,
-          versionMax: 3,
-          expectedPeerId: A,
-          incarnation: 1,
-          storeSchema: 1,
-        }),
-      ],
+      [encodeHello({ ...hello, versionMin: 2, versionMax: 3 })],
       CLOSE_CODES.version,
     ],
   ];

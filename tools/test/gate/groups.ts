@@ -39,6 +39,7 @@ export const IN_EVERY_RUN: readonly string[] = [
   'cluster-test/differential/apiserver/reads/',
   'cluster-test/differential/apiserver/sequences/',
   'cluster-test/differential/etcd/',
+  'cluster-test/ports/',
   // The main use, from a first start to a restore.
   'cluster-test/end-to-end/package/control-plane',
   // Stored data, and the last release's programs.

@@ -1,4 +1,4 @@
-/** A member of `keelson etcd` with an alarm of its own, and with two that an operator has raised. */
+/** A member of `keelson etcd` with an alarm of its own, and two that an operator has raised. */
 import { eventually } from '../../../launch/process-cluster';
 import { readListing } from '../listing';
 import { fill, writeLast } from '../writes';
@@ -11,7 +11,7 @@ const [MEMBER] = MEMBERS;
 /** Less than the live keys, so the member raises its alarm and compacts nothing. */
 const SMALL_QUOTA = '--quota-backend-bytes=1000';
 
-/** They name no member, which tells them from the member's own in a list. */
+/** These alarms name no member, which tells them from the member's own in a list. */
 const MANUAL: readonly EtcdAlarm[] = [
   { alarm: 'Nospace', memberID: '7' },
   { alarm: 'Corrupt', memberID: '7' },

@@ -28,7 +28,7 @@ export const ETCD: Form = {
 };
 
 /**
- * The same after a restore, which has raised the revision. A single member gets that revision from
+ * A cluster after a restore, which has raised the revision. A single member gets that revision from
  * the restore. Three get it from their first leader, so a kill leaves that entry in their logs.
  */
 export const RESTORED: Form = {

@@ -2,11 +2,14 @@
 import type * as Library from '../../../../runtime/store-entry';
 import { EVE, ROOT } from '../forms/etcd-client';
 
+/** As the frozen listings name it. */
+const WITHOUT_LOGIN = 'nobody';
+
 const LOGINS = {
   root: { user: ROOT.username, password: ROOT.password },
   eve: { user: EVE.username, password: EVE.password },
   'eve with a wrong password': { user: EVE.username, password: ROOT.password },
-  nobody: {},
+  [WITHOUT_LOGIN]: {},
 };
 
 /** Deleting an absent key needs the permission to write, and leaves the revision. */
