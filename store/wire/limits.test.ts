@@ -326,7 +326,7 @@ async function watched(count: number, store: Partial<ServedStore> = {}) {
     ...store,
     openWatch: (_range, startRevision, sink) => {
       sinks.push(sink);
-      return { startRevision, resume: () => void resumes++, progressAt: nothing, close: nothing };
+      return { startRevision, resume: () => (resumes += 1), progressAt: nothing, close: nothing };
     },
   });
   const filter = { noPuts: false, noDeletes: false, noPrevious: false };
