@@ -31,8 +31,8 @@ const INPUT_EVENTS = new Set<string | symbol>(['data', 'message', 'stream']);
 
 /** For the servers that have no log. */
 const WARNINGS: FaultLogger = {
-  // eslint-disable-next-line no-restricted-globals -- the only output that every program has
   error: (message, fields) =>
+    // eslint-disable-next-line no-restricted-globals -- the only output that every program has
     process.emitWarning(`keelson: ${message}: ${String(fields?.['cause'])}`),
 };
 

@@ -87,7 +87,7 @@ export class Section {
     } catch (cause) {
       if (!isStoreError(cause)) throw cause;
       const { kept } = this.lease;
-      if (hasCode(kept.reason, 'STORE_KEY_NOT_FOUND')) return kept.reason as StoreError;
+      if (hasCode(kept.reason, 'STORE_KEY_NOT_FOUND')) return kept.reason;
       return storeError(cause.code, `${UNCONFIRMED}: ${cause.message}`, { cause });
     }
   }

@@ -275,7 +275,11 @@ t.test('HTTP/1.1: a pipelined upgrade waits for the responses before it', async 
   const requests = get('/large') + get('/small') + unmet + HANDSHAKE;
   const text = await talk(target, (socket) => socket.write(requests));
   t.same(text.match(/(?<=HTTP\/1.1 )\d+|\/small|\/upgrade/g), [
-    ...['200', '200', '/small'],
-    ...['417', '200', '/upgrade'],
+    '200',
+    '200',
+    '/small',
+    '417',
+    '200',
+    '/upgrade',
   ]);
 });

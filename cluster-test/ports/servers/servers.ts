@@ -31,8 +31,9 @@ export class Servers {
   /** Throws if a process has ended or logged a fault, or if a port serves no other client. */
   async check(): Promise<void> {
     const [asked] = await Promise.allSettled([Promise.all(this.ports.map(askAsBystander))]);
-    for (const { name, pid, log } of this.#processes) {
-      const text = log();
+    for (const each of this.#processes) {
+      const { name, pid } = each;
+      const text = each.log();
       const at = text.search(FAULT);
       if (at >= 0) throw new Error(`${name} logged:\n${text.slice(at, at + SHOWN_LENGTH)}`);
       if (!isAlive(pid)) throw new Error(`${name} has ended:\n${text.slice(-SHOWN_LENGTH)}`);
@@ -108,7 +109,11 @@ export class Servers {
     const peer = await urls('peer', { api: 'pages', hasHttp2: false });
     const metrics = await urls('metrics', { api: 'pages', hasHttp2: false, path: '/health' });
     const program = this.#run('keelson etcd', [
-      ...[KEELSON, 'etcd', '--data-dir=etcd', '--auto-tls', '--peer-auto-tls'],
+      KEELSON,
+      'etcd',
+      '--data-dir=etcd',
+      '--auto-tls',
+      '--peer-auto-tls',
       '--cors=https://localhost',
       `--listen-client-urls=${client.join()}`,
       `--advertise-client-urls=${client.join()}`,
@@ -117,7 +122,8 @@ export class Servers {
       `--initial-cluster=default=${peer[0]}`,
       `--listen-metrics-urls=${metrics.join()}`,
       // Or a long run would fill the quota.
-      ...['--auto-compaction-mode=periodic', '--auto-compaction-retention=1m'],
+      '--auto-compaction-mode=periodic',
+      '--auto-compaction-retention=1m',
     ]);
     return this.#await(program, () => Promise.resolve(ports));
   }

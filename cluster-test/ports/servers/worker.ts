@@ -40,7 +40,8 @@ async function keepWriting(write: () => Promise<unknown>): Promise<never> {
 }
 
 async function libraryPorts(): Promise<Port[]> {
-  const [store, raft] = [await reserveAddress(), await reserveAddress()];
+  const store = await reserveAddress();
+  const raft = await reserveAddress();
   const common = { id: 'a', bootstrap: true, requestTimeoutMs: 60_000, logger };
   const member = await openStore({ ...common, directory: 'member', members: { a: store } });
   const shared = await openStore({ directory: 'shared', shared: true, logger });
