@@ -10,7 +10,11 @@ import { MASTER, startTestApi, type TestApi } from './test-support/test-api';
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
 const READ_CONFIG_MAPS = { verbs: ['list'], apiGroups: [''], resources: ['configmaps'] };
 /** What may deny any write, or have objects in any namespace. */
-const WAITED_FOR = ['admissionregistration.k8s.io', 'apiregistration.k8s.io'];
+const WAITED_FOR = [
+  'admissionregistration.k8s.io',
+  'apiregistration.k8s.io',
+  'apiextensions.k8s.io',
+];
 
 async function spoil(api: TestApi, key: string, value = 'no object'): Promise<void> {
   await api.kv.commit([{ key: utf8(`/registry/${key}`), value: utf8(value) }]);
@@ -146,6 +150,8 @@ t.test('only a deliberate DELETE with the further right removes an unread value'
   t.equal(await remove('user', 'bad'), 500);
   t.equal(await remove('admin', 'bad', { preconditions: { uid: 'a' } }), 500);
   t.equal(await remove('admin', 'bad', { preconditions: { resourceVersion: '1' } }), 500);
+  t.equal(await remove('admin', 'bad', { propagationPolicy: 'Orphan' }), 500);
+  t.equal(await remove('admin', 'bad', { orphanDependents: true }), 500);
   t.equal(await remove('admin', 'bad?dryRun=All'), 200);
   t.equal(await remove('admin', 'sealed'), 500, 'another key may read it');
   t.equal(await remove('admin', 'bad'), 200);
@@ -158,7 +164,7 @@ t.test('only a deliberate DELETE with the further right removes an unread value'
   t.equal(await statusOf(api, 'GET', `${CONFIG_MAPS}/sound`), 200);
 });
 
-t.test('a namespace waits for its undecodable value, and names it', async (t) => {
+t.test('a namespace waits for its undecodable value, or a CRD, and names it', async (t) => {
   const api = await startTestApi(t, { controllers: ['namespace-deletion'] });
   const shop = '/api/v1/namespaces/shop';
   await api.post('/api/v1/namespaces', { metadata: { name: 'shop' } });
@@ -167,7 +173,14 @@ t.test('a namespace waits for its undecodable value, and names it', async (t) =>
   await api.delete(shop);
   await api.until(async () => (await api.get(shop)).text.includes('/registry/secrets/shop/bad'));
   t.equal((await api.get(`${shop}/configmaps/other`)).status, 404);
+  const definition = 'apiextensions.k8s.io/customresourcedefinitions/notes.example.com';
+  await spoil(api, definition);
   t.equal((await api.delete(`${shop}/secrets/bad`)).status, 200);
+  await api.until(async () => {
+    const { status, text } = await api.get(shop);
+    return status === 200 && text.includes(definition) && !text.includes('secrets/shop/bad');
+  });
+  await api.kv.commit([{ key: utf8(`/registry/${definition}`), value: undefined }]);
   await api.untilGone(shop);
 });
 

@@ -29,30 +29,50 @@ export function nameMistakes(
   path: string,
   builtins: readonly Builtin[],
 ): readonly Mistake[] {
-  const verbs = correctVerbs(rule, `${path}.verbs`);
+  const verbs = correctVerbs(rule, path);
   const items = rule.resources.map((item, i) =>
     correctItem(item, `${path}.resources[${i}]`, builtins),
   );
-  const problems = [verbs, ...items].flatMap((each) => each.problems);
+  const users = correctWildcard(rule.users, path, 'users');
+  const groups = correctWildcard(rule.userGroups, path, 'userGroups');
+  const namespaces = correctWildcard(rule.namespaces, path, 'namespaces');
+  const problems = [verbs, users, groups, namespaces, ...items].flatMap((each) => each.problems);
   if (problems.length === 0) return [];
-  const meant = { ...rule, verbs: verbs.meant, resources: items.flatMap((each) => each.meant) };
+  const meant = {
+    ...rule,
+    verbs: verbs.meant,
+    users: users.meant,
+    userGroups: groups.meant,
+    namespaces: namespaces.meant,
+    resources: items.flatMap((each) => each.meant),
+  };
   return [{ problem: problems.join(' '), effect: { kind: 'narrows', rule, meant } }];
+}
+
+/** In these fields `*` is only a name. */
+function correctWildcard(
+  names: readonly string[],
+  path: string,
+  field: string,
+): Correction<string> {
+  if (!names.includes('*')) return { meant: names, problems: [] };
+  const remedy = `To match all, leave "${field}" out.`;
+  return { meant: [], problems: [problemOf(`${path}.${field}`, '*', remedy)] };
 }
 
 function correctVerbs(
   { verbs, resources, namespaces }: AuditRule,
   path: string,
 ): Correction<string> {
-  if (verbs.includes('*')) {
-    return { meant: [], problems: [problemOf(path, '*', 'For all verbs, leave "verbs" out.')] };
-  }
+  if (verbs.includes('*')) return correctWildcard(verbs, path, 'verbs');
   const isOfResources = resources.length + namespaces.length > 0;
   const problems: string[] = [];
   const meant = verbs.map((verb) => {
     const spelled = misspelledName(verb, [...VERBS, ...METHODS.keys()]) ?? verb;
     const right = isOfResources ? (METHODS.get(spelled) ?? spelled) : spelled;
     const isBesideItsVerb = verb === spelled && verbs.includes(right);
-    if (!isBesideItsVerb) problems.push(problemOf(path, verb, `Did you mean "${right}"?`));
+    if (!isBesideItsVerb)
+      problems.push(problemOf(`${path}.verbs`, verb, `Did you mean "${right}"?`));
     return right;
   });
   return { meant, problems };
@@ -64,8 +84,10 @@ function correctItem(
   builtins: readonly Builtin[],
 ): Correction<ResourceRule> {
   const group = groupMeantBy(item.group, builtins) ?? item.group;
-  const meant = [{ ...item, group }];
-  const problems: string[] = [];
+  const names = correctWildcard(item.resourceNames, path, 'resourceNames');
+  const resourceNames = names.meant;
+  const meant = [{ ...item, group, resourceNames }];
+  const problems = [...names.problems];
   if (group !== item.group) {
     problems.push(problemOf(`${path}.group`, item.group, `Did you mean "${group}"?`));
   }
@@ -78,7 +100,7 @@ function correctItem(
           : builtinMeantBy(name, group, builtins);
       if (builtin === undefined) continue;
       const resources = [name.replace(/^[^/]*/, builtin.resource)];
-      meant.push({ ...item, group: builtin.group, resources });
+      meant.push({ group: builtin.group, resources, resourceNames });
       const remedy = `Did you mean "${builtin.resource}" in the group "${builtin.group}"?`;
       problems.push(problemOf(`${path}.resources`, text, remedy));
     }

@@ -222,6 +222,8 @@ t.test('a dead rule stops the start if a later one would log credentials in its 
     `verbs: ["*"], ${of('core', 'secret')}`,
     `verbs: [POST], ${SECRETS}`,
     'verbs: [put], namespaces: [a]',
+    ...['namespaces', 'users', 'userGroups'].map((field) => `${field}: ["*"], ${SECRETS}`),
+    'resources: [{resources: [secrets], resourceNames: ["*"]}]',
   ]) {
     t.throws(() => audit(metadata(conditions), 'level: Request'), secrets, conditions);
   }

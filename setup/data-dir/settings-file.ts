@@ -6,7 +6,7 @@
  * A flag has its name and its value as on the command line. Whatever this release does not know is
  * kept, since a later one may have written it.
  */
-import { realpathSync, statSync } from 'node:fs';
+import { lstatSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../base/arguments/check-fields';
@@ -94,8 +94,12 @@ export function invalidSettings(dataDir: string, reason: string): CommandError {
 }
 
 function readSettingsFile(dataDir: string): SettingsFile {
-  const bytes = readOptionalBytes(join(dataDir, SETTINGS_FILE));
-  if (bytes === undefined) return { flags: {} };
+  const path = join(dataDir, SETTINGS_FILE);
+  const bytes = readOptionalBytes(path);
+  if (bytes === undefined) {
+    if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return { flags: {} };
+    throw invalidSettings(dataDir, 'it is a link to a file that is missing');
+  }
   let value: unknown;
   try {
     const text = decodeTextFile(bytes);

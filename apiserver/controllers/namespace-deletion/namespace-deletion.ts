@@ -17,6 +17,7 @@ import { groupResourceName, type KubernetesObject } from '../../machinery/object
 import { formatTime } from '../../machinery/time';
 import { NAMESPACE_FINALIZER, namespaceFinalizers, type ResourceDefinition } from '../../registry';
 import { deleteInPages, readMetadata } from '../collection-pages';
+import { DEFINITIONS } from '../definitions';
 import {
   NAMESPACES,
   watchChanges,
@@ -142,7 +143,14 @@ export class NamespaceDeletion implements Controller, Observer {
     await inParallel(aggregated, RESOURCES_AT_ONCE, (version) =>
       deleteAggregated({ client, namespace }, version, remaining),
     );
+    await remaining.record(DEFINITIONS, () => this.#requireDecodableDefinitions());
     return remaining;
+  }
+
+  /** An undecodable CRD may have objects here that no list shows. A list of no CRD fails for it. */
+  async #requireDecodableDefinitions(): Promise<void> {
+    const query = { labelSelector: 'keelson.dev/none,!keelson.dev/none' };
+    await this.#context.client.send({ method: 'GET', path: collectionPath(DEFINITIONS), query });
   }
 
   async #finalize(namespace: Namespace): Promise<void> {

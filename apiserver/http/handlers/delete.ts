@@ -36,7 +36,7 @@ export async function handleDelete(
       (await store.deleteUndecodable(name, write));
     if (!isDeleted) throw error;
     context.warnings.add(
-      'the stored value was undecodable, so finalizers and admission were skipped',
+      'the stored value was undecodable, so finalizers and admission were skipped, and any objects in it or of it stay',
     );
     return removalResponse(context, representation, definition, undefined);
   }
@@ -56,11 +56,13 @@ export async function handleDelete(
 async function mayDeleteUnread(
   error: unknown,
   context: ResourceRequestContext,
-  { preconditions }: DeletionRequest,
+  { preconditions, propagationPolicy }: DeletionRequest,
   { isOwn }: HandlerParts,
 ): Promise<boolean> {
   if (!isApiError(error) || !isDecodeFailure(error.message) || isOwn(context.request)) return false;
   if (preconditions.uid !== undefined || preconditions.resourceVersion !== undefined) return false;
+  // Without its uid, nothing can release its dependents, and they would be collected.
+  if (propagationPolicy === 'Orphan') return false;
   try {
     await context.authorize(UNSAFE_DELETE);
     return true;

@@ -1,5 +1,5 @@
 /** A data directory remembers the flags of `up` and `serve`. */
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { Command } from 'commander';
 import t, { type Test } from 'tap';
@@ -244,6 +244,10 @@ t.test('a mistake in the file stops the start', (t) => {
   }
   writeFileSync(file, '{"flags": {}, "settings": {"port": 1}}');
   t.match(start().warnings, [/ignores: "settings"/]);
+  rmSync(file);
+  symlinkSync('unmounted', file);
+  t.throws(() => start(), /a link to a file that is missing/);
+  rmSync(file);
   write({ 'backup-dir': '~/backups' });
   t.throws(() => planBackups(dirname(file), {}), /"backup-dir" is "~.backups". No shell/);
   t.end();
