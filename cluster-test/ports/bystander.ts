@@ -20,7 +20,7 @@ const PATHS: Readonly<Record<Api, string>> = {
 export async function askAsBystander(port: Port): Promise<void> {
   const expected = `HTTP/1.1 ${port.status ?? (port.api === 'native' ? 101 : 200)}`;
   const tls = { protocols: ['http/1.1'], version: 'TLSv1.3', hasCertificate: true } as const;
-  const { socket } = open(port, port.isTls ? tls : undefined);
+  const { socket } = await open(port, port.isTls ? tls : undefined);
   const { promise, resolve } = Promise.withResolvers<string>();
   socket.setTimeout(DEADLINE_MS, () => resolve('no response'));
   socket.on('error', (error) => resolve(error.message)).on('end', () => resolve('no response'));

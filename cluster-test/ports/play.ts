@@ -1,6 +1,6 @@
 /** Sends a sequence over a real connection. */
-import { connect, type Socket } from 'node:net';
-import { duplexPair } from 'node:stream';
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import type { Sequence } from './sequence';
@@ -20,7 +20,7 @@ const ignore = (): void => undefined;
 
 /** Resolves with the start of what the server has sent. Never rejects. */
 export async function play(port: Port, sequence: Sequence): Promise<Buffer> {
-  const { tcp, socket } = open(port, sequence.tls);
+  const { tcp, socket } = await open(port, sequence.tls);
   const chunks: Buffer[] = [];
   let keptBytes = 0;
   await eventOf(socket, sequence.tls === undefined ? 'connect' : 'secureConnect', HANDSHAKE_MS);
@@ -36,32 +36,51 @@ export async function play(port: Port, sequence: Sequence): Promise<Buffer> {
     if (then === 'response') await eventOf(socket, 'data', PATIENCE_MS);
   }
   if (sequence.writes.at(-1)?.then === 'response') await sleep(SETTLE_MS);
-  // TLS passes the last write on in a later turn.
+  // The last write passes through the pair of sockets in later turns.
+  await sleep(1);
   await nextTurn();
   await end(sequence.ending, tcp, socket);
   return Buffer.concat(chunks);
 }
 
 /** `socket` is the TLS socket on top of `tcp`, or else the same. */
-export function open(port: Port, tls: Sequence['tls']): { tcp: Socket; socket: Socket } {
+export async function open(
+  port: Port,
+  tls: Sequence['tls'],
+): Promise<{ tcp: Socket; socket: Socket }> {
+  const pair = tls && (await socketPair());
   const { address } = port;
   const target =
     typeof address === 'number' ? { host: '127.0.0.1', port: address } : { path: address };
   const tcp = connect({ ...target, noDelay: true, allowHalfOpen: true }).on('error', ignore);
-  if (tls === undefined) return { tcp, socket: tcp };
+  if (tls === undefined || pair === undefined) return { tcp, socket: tcp };
   const identity = tls.hasCertificate ? port.identity : undefined;
   const secureContext = contexts.getOrInsertComputed(`${tls.version} ${identity?.cert ?? ''}`, () =>
     createSecureContext({ ...identity, maxVersion: tls.version }),
   );
   const options = { secureContext, ALPNProtocols: [...tls.protocols], rejectUnauthorized: false };
   // Given the socket itself, TLS would take its handle, and nothing could be written below it.
-  const [inner, outer] = duplexPair();
+  const [inner, outer] = pair;
   tcp.pipe(outer).pipe(tcp);
   const socket = connectTls({ ...options, socket: inner }).on('error', ignore);
   outer.on('error', ignore);
   tcp.on('close', (hadError) => hadError && socket.destroy());
-  socket.on('close', () => tcp.destroy());
+  socket.on('close', () => [tcp, outer].forEach((each) => each.destroy()));
   return { tcp, socket };
+}
+
+/** Real sockets, because TLS on a JavaScript stream can fail an assertion of Node.js. */
+async function socketPair(): Promise<readonly [Socket, Socket]> {
+  const server = createServer({ noDelay: true, allowHalfOpen: true }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const near = connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true });
+  const [[far]] = (await Promise.all([once(server, 'connection'), once(near, 'connect')])) as [
+    [Socket],
+    unknown,
+  ];
+  server.close();
+  return [near.unref(), far.unref()];
 }
 
 async function end(ending: Sequence['ending'], tcp: Socket, socket: Socket): Promise<void> {

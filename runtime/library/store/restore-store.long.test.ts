@@ -228,7 +228,10 @@ t.test('restoredAt is the current time, and only a single member may omit it', a
   t.not((await keeping('3')).clusterId, (await keeping('4')).clusterId);
   await using store = await openStore(sole('2'));
   await store.saveSnapshot(backup);
-  await t.rejects(restoreStore(backup, options, NOW), /is not below "restoredAt"/);
+  await t.rejects(
+    restoreStore(backup, options, NOW),
+    /is not below the one that "restoredAt" gives/,
+  );
 });
 
 t.test('a restored member that loses its directory heals itself', async (t) => {

@@ -11,7 +11,7 @@ const [MEMBER] = MEMBERS;
 /** Less than the live keys, so the member raises its alarm and compacts nothing. */
 const SMALL_QUOTA = '--quota-backend-bytes=1000';
 
-/** These alarms name no member, which tells them from the member's own in a list. */
+/** Alarms that name no member, which tells them from the member's own in a list. */
 const MANUAL: readonly EtcdAlarm[] = [
   { alarm: 'Nospace', memberID: '7' },
   { alarm: 'Corrupt', memberID: '7' },
