@@ -7,10 +7,11 @@ export interface CertifiedSocket {
   /** Whether the chain of the peer's certificate leads to the clients' CA. */
   readonly authorized: boolean;
   readonly remoteAddress?: string | undefined;
+  /** Null once the socket is destroyed, which may precede its first request's turn. */
   getPeerCertificate(): {
     readonly valid_to?: string;
     readonly subject?: { readonly CN?: string | string[]; readonly O?: string | string[] };
-  };
+  } | null;
 }
 
 /** The identity of a connection's peer, from its TLS handshake. */
@@ -44,13 +45,14 @@ export function hasOnlyInvalidCertificate(peer: Peer, request: ApiRequest): bool
 }
 
 function readHandshake(socket: CertifiedSocket): { peer: Peer; expiresMs: number } {
-  const { subject, valid_to: validTo } = socket.getPeerCertificate();
+  const shown = socket.getPeerCertificate();
+  const { subject, valid_to: validTo } = shown ?? {};
   const peer = {
     certificate:
       !socket.authorized || subject === undefined
         ? undefined
         : { commonName: listOf(subject.CN).at(-1) ?? '', organizations: listOf(subject.O) },
-    isCertificateWrong: !socket.authorized && subject !== undefined,
+    isCertificateWrong: shown === null || (!socket.authorized && subject !== undefined),
     address: socket.remoteAddress ?? '',
   };
   // eslint-disable-next-line no-restricted-globals -- parses a date, reads no clock

@@ -20,6 +20,7 @@ import {
 } from '../../../base/test-support/http2-frames';
 import { echo, startServer, Stream } from '../../test-support/test-server';
 import { get1, open1, open2, session2, textOf } from '../../test-support/tls-client';
+import { peerOf } from './client-certificate';
 
 const curlVersion = spawnSync('curl', ['--version'], { encoding: 'utf8' });
 const hasCurl = curlVersion.status === 0 && curlVersion.stdout.includes('HTTP2');
@@ -314,4 +315,10 @@ t.test('headers are UTF-8, and other bytes name no user (K69)', async (t) => {
   t.has(named, [{ groups }, { groups }]);
   const served = { path: 'j\ufffdrg' };
   t.has(await both({ 'user-agent': 'j\xf6rg' }), [served, served]);
+});
+
+t.test('a socket that is destroyed before its first request has no identity', (t) => {
+  const peerAt = peerOf({ authorized: true, getPeerCertificate: () => null });
+  t.strictSame(peerAt(0), { certificate: undefined, isCertificateWrong: true, address: '' });
+  t.end();
 });
