@@ -162,6 +162,6 @@ t.test('a waiting member leaves alone the data that appears in its directory', a
   await logged(/asking its peers/, 2);
   cpSync(volume, dataDir, { recursive: true });
   await copied;
-  const recordIn = (path: string) => readFileSync(join(path, 'keelson/first-start.json'), 'utf8');
+  const recordIn = (path: string) => readFileSync(join(path, 'keelson/member.json'), 'utf8');
   t.equal(recordIn(dataDir), recordIn(volume));
 });

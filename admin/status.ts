@@ -1,6 +1,4 @@
 /** Queries each member of a cluster's store for its status. */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { CommandError } from '../base/failure';
 import { RealClock, systemRandom } from '../base/node';
 import type { MemberStatus } from '../store';
@@ -12,6 +10,7 @@ import type { BackupStatus } from '../backup/schedule/status';
 import { readUpFile } from '../setup/connect/up-file';
 import { dataPaths, type ClusterMember } from '../setup/data-dir/data-directory';
 import { etcdPaths } from '../setup/data-dir/etcd/identity';
+import { hasMemberFile } from '../setup/data-dir/member-file';
 import type { StoreOptions } from '../setup/settings/options';
 import { withStoreAccess } from './access/command-access';
 import type { StoreAccess } from '../setup/connect/store-access';
@@ -34,7 +33,7 @@ export async function clusterStatus(options: StoreOptions): Promise<ClusterStatu
   const clock = new RealClock();
   const { random } = systemRandom();
   const { directory } = etcdPaths(options);
-  if (options.endpoints === undefined && existsSync(join(directory, 'member.json'))) {
+  if (options.endpoints === undefined && hasMemberFile(directory)) {
     const { askPeers } =
       require('../runtime/etcd/member/peer-access') as typeof import('../runtime/etcd/member/peer-access');
     const asked = await askPeers(directory, { clock, random });

@@ -157,7 +157,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} of {{ $labels.keelson_cluster }} was corrupt, and has copied the data of a peer.'
-          description: Check its disk. rebuilt.json in its directory has the cause.
+          description: Check its disk. member-hints.json in its directory has the cause.
 
       - alert: KeelsonBackupsOff
         expr: |

@@ -3,16 +3,17 @@
  * the same cluster ID and member IDs each time, but their logs get random IDs, and the cluster
  * records the first log of each member for good. So a founding is known by its members' logs.
  */
-import { markIn, memberOfMark, type LogMarks } from '../base/log-marks';
+import type { LogMarks } from '../base/log-marks';
 
-export { markIn, memberOfMark, type LogMarks };
-
-/** How much a store holds. It helps an administrator to choose between two. */
-export interface StoreSize {
-  readonly revision: number;
-  /** Undefined while they are counted after a start. */
-  readonly keys?: number | undefined;
-}
+export {
+  compareFoundings,
+  describeSize,
+  markIn,
+  memberOfMark,
+  TWO_FOUNDINGS_REMEDY,
+  type LogMarks,
+  type StoreSize,
+} from '../base/log-marks';
 
 /** What a member's status says about the founding that it belongs to. */
 export interface MemberFounding {
@@ -29,21 +30,3 @@ export interface MemberFounding {
   /** Why a member without data founds no cluster. */
   readonly objection?: string;
 }
-
-/** `unknown`: no member's log is known to both, as before a first election. */
-export function compareFoundings(a: LogMarks, b: LogMarks): 'same' | 'other' | 'unknown' {
-  const shared = a.filter((mark) => markIn(b, memberOfMark(mark)) !== undefined);
-  if (shared.length === 0) return 'unknown';
-  return shared.every((mark) => b.includes(mark)) ? 'same' : 'other';
-}
-
-/** A text such as `revision 12 with 3 keys`. */
-export function describeSize({ revision, keys }: StoreSize): string {
-  if (keys === undefined) return `revision ${revision}`;
-  return `revision ${revision} with ${keys} ${keys === 1 ? 'key' : 'keys'}`;
-}
-
-/** What to do about two foundings. Either may hold the only copy of acknowledged writes. */
-export const TWO_FOUNDINGS_REMEDY =
-  'Keep both until you know which has the data that you need. Then stop the members of the other, ' +
-  'and move their directories aside';

@@ -14,6 +14,9 @@ import {
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { seal } from '../base/encoding/sealed-json';
+import { HINTS } from '../raft/identity/hints';
+import { readRecordIn } from '../setup/data-dir/member-file';
 import { get1 } from '../apiserver/test-support/tls-client';
 import { utf8 } from '../base/encoding/bytes';
 import { lockName, RealClock, systemRandom } from '../base/node';
@@ -230,13 +233,13 @@ t.test('a replica that is an old copy, or gone, stops before it meets a peer', a
   await cluster.close();
   const paths = dataPaths(at('a').dataDir);
   const { members } = requireClusterFile(paths);
-  const fileOf = (name: string) => join(paths.member(name), 'peer-runs.json');
-  const witness = members.find(({ name }) => existsSync(fileOf(name)))!.name;
-  const runs = readFileSync(fileOf(witness), 'utf8');
-  const { name } = members.find(({ memberId }) => runs.includes(memberId))!;
+  const runsOf = (name: string) => readRecordIn(paths.member(name), HINTS).peerRuns ?? [];
+  const witness = members.find(({ name }) => runsOf(name).length > 0)!.name;
+  const peerRuns = runsOf(witness).map((run) => ({ ...run, term: 99 }));
+  const { name } = members.find(({ memberId }) => memberId === peerRuns[0]!.memberId)!;
   const start = () => startReplica({ ...at('a'), name, profile: 'up', existing: true }, context);
   await (await start()).close();
-  writeFileSync(fileOf(witness), runs.replaceAll(/"term":\d+/g, '"term":99'));
+  writeFileSync(join(paths.member(witness), HINTS.file), seal({ peerRuns }));
   await t.rejects(start(), new RegExp(`old copy.* reached term 99.* restore \\S+${witness} `));
   renameSync(paths.member(name), join(paths.root, 'aside'));
   await t.rejects(start(), /is missing.* member remove.* quorum.* snapshot restore/);

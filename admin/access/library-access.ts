@@ -16,6 +16,7 @@ import { nullLogger } from '../../base/ports/logger';
 import type { Network } from '../../base/ports/network';
 import { OLD_FORMAT } from '../../store/legacy';
 import { askEndpoint } from '../../store/wire';
+import { IDENTITY_FILES } from '../../setup/data-dir/member-file';
 import { makeScratch } from '../../backup/offline/open-member';
 import { openShared } from '../../runtime/library/store/shared/open-shared';
 import {
@@ -31,7 +32,7 @@ const AS_COMMAND = {
   quotaBytes: Number.MAX_SAFE_INTEGER,
   logger: nullLogger,
 };
-const COPIED = ['member.json', 'state', 'wal', 'never-started', 'rejected', 'shared/deadlines'];
+const COPIED = [...IDENTITY_FILES, 'state', 'wal', 'rejected', 'shared/deadlines'];
 const HOST_TIMEOUT_MS = 10_000;
 const MEMBER_HINT = 'For a member of a cluster, pass --endpoints.';
 

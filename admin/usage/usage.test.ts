@@ -123,9 +123,14 @@ t.test('passes over a member that rebuilds its state', async (t) => {
   const status = { ...(await run(kv.status())), name: 'empty', appliedIndex: 99 };
   const process = cluster.simulator.process('empty');
   await run(
-    cluster.network
-      .of(process)
-      .listen('empty:1', (link) => serveStatusOnly(link, process.clock, status, () => false)),
+    cluster.network.of(process).listen('empty:1', (link) =>
+      serveStatusOnly(
+        link,
+        process.clock,
+        () => status,
+        () => false,
+      ),
+    ),
   );
   await t.rejects(du({}, ['empty:1']), /is unavailable while it rebuilds/);
   t.equal((await du({}, ['empty:1', 'r1:1'])).member?.name, 'r1');

@@ -2,6 +2,8 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { fromUtf8 } from '../../base/encoding/bytes';
+import { seal } from '../../base/encoding/sealed-json';
 import { ANONYMOUS } from '../../store/auth';
 import type { CommandBody, CommandOrigin } from '../../store/command';
 import { edit, ENABLE_AUTH, put } from './test-support/salvage-scenarios';
@@ -15,7 +17,7 @@ t.test(
     const [addRoot, ...enable] = ENABLE_AUTH as [CommandBody, ...CommandBody[]];
     const asRoot = { ...put(2, 'secret'), caller: { user: 'root', authRevision: 9 } };
     type Writes = readonly (CommandBody & CommandOrigin)[];
-    const salvage = async (stored: Writes, lost: Writes, later: Writes, file = 'other') => {
+    const salvage = async (stored: Writes, lost: Writes, later: Writes, record?: string) => {
       const writer = await MemberWriter.open(join(directory, String(count++)));
       await writer.write(put(0, 'stored'), ...stored);
       await writer.merge();
@@ -25,7 +27,7 @@ t.test(
       await writer.write(put(1, 'lost'), ...lost, ...filler, ...later, put(4, 'last'));
       await writer.stop();
       const copy = new MemberCopy(writer.root);
-      fs.writeFileSync(join(copy.root, file), '');
+      if (record !== undefined) fs.writeFileSync(join(copy.root, 'member.json'), record);
       for (const path of fs.globSync(join(copy.root, 'wal', '*.wal'))) {
         edit(path, (bytes) => {
           const from = bytes.indexOf('<lost>');
@@ -39,7 +41,9 @@ t.test(
     const never = await salvage([], [], unchecked);
     t.same([never.report.isComplete, never.keys.has('/k/001'), never.keys.size], [false, false, 3]);
     const refusal = /hides whether authentication was on/;
-    await t.rejects(salvage([], ENABLE_AUTH, [], 'auth-seen.json'), refusal, 'the file');
+    const seen = fromUtf8(seal({ phase: 'running', authSeen: { clusterId: '', index: 1 } }));
+    await t.rejects(salvage([], ENABLE_AUTH, [], seen), refusal, 'the record');
+    await t.rejects(salvage([], ENABLE_AUTH, [], '{'), refusal, 'a damaged record');
     await t.rejects(salvage([addRoot], enable, []), refusal, 'root');
     await t.rejects(salvage([], ENABLE_AUTH, [asRoot]), refusal, "a user's write");
     await t.rejects(salvage([], [addRoot], enable), refusal, 'a later auth enable');

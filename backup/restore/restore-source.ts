@@ -1,8 +1,7 @@
 /** Decides whose data a restore reads, where etcd and keelson have used one data directory. */
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
-import { readMemberFile } from '../../setup/data-dir/member-file';
+import { hasMemberFile, readMemberFile } from '../../setup/data-dir/member-file';
 import { etcdPaths, replacedPath } from '../../setup/data-dir/etcd/identity';
 import { etcdDigestOf } from '../../setup/data-dir/etcd/other-data';
 import { judgeTakeover, type Takeover } from '../etcd/takeover';
@@ -15,10 +14,10 @@ import { hasRun } from '../offline/open-member';
 export async function findMemberDirectory(source: string): Promise<string | undefined> {
   const path = resolve(source);
   const dataDir = path.replace(/\/member(\/snap(\/db)?)?$/, '');
-  if (isMember(path)) return path;
+  if (hasMemberFile(path)) return path;
   for (const each of new Set([path, dataDir])) {
     const { directory: usual } = etcdPaths({ dataDir: each });
-    const directory = [usual, replacedPath(usual)].find(isMember);
+    const directory = [usual, replacedPath(usual)].find(hasMemberFile);
     if (directory === undefined) continue;
     const digest = await etcdDigestOf(each);
     if (digest === undefined) return directory;
@@ -38,8 +37,4 @@ export async function findMemberDirectory(source: string): Promise<string | unde
 export async function takeoverOf(source: string, dataDir: string): Promise<Takeover> {
   const isOfKeelson = (await findMemberDirectory(source)) !== undefined;
   return isOfKeelson ? 'backup' : judgeTakeover(source, dataDir);
-}
-
-function isMember(directory: string): boolean {
-  return existsSync(join(directory, 'member.json'));
 }

@@ -7,7 +7,7 @@ import { copyToScratch } from '../../base/files/durable';
 import type { HeldDirectory } from '../../base/node';
 import type { OnProgress } from '../file/progress';
 import { salvageMember, type Salvaged } from '../state/salvage';
-import { requireMemberFile } from '../../setup/data-dir/member-file';
+import { IDENTITY_FILES, requireMemberFile } from '../../setup/data-dir/member-file';
 import { withMemberStorage } from '../offline/open-member';
 
 /** Runs `use` on a temporary file in the new directory `scratch`. The caller locks `held`. */
@@ -24,7 +24,7 @@ export async function withMemberSnapshot<T>(
   const path = join(scratch, 'snapshot');
   try {
     // Not the lock file: closing any descriptor of it may release the lock.
-    for (const name of ['state', 'wal', 'never-started']) {
+    for (const name of ['state', 'wal', ...IDENTITY_FILES]) {
       const source = join(held.anchored, name);
       if (existsSync(source))
         await held.use(() => copyToScratch(source, join(copy, name), /\.retained$/));

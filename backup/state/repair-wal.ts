@@ -19,7 +19,6 @@ import {
   NAMESPACE,
   namespaceBounds,
 } from '../../store/mvcc';
-import { forgetOwnLog } from '../../store/replica';
 import { StateStore } from '../../store/state';
 import { walOptions, type OfflineMember } from './offline-member';
 
@@ -43,7 +42,6 @@ export async function repairWal(
   if (isIntact && !wasCut) {
     throw new CommandError(`No corruption found in ${location}/wal: nothing was changed.`);
   }
-  await forgetOwnLog(disk);
   return repairLog({ ...walOptions(member), applied, ...choices });
 }
 

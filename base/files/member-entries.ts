@@ -2,9 +2,10 @@
 
 /** macOS ignores the case. */
 const NAMES = [
-  /^(lock|state|shared|rejected|removed|never-started|healing-id|wal(\.new|\.damaged-\d+)?)$/i,
-  /^provisional-revision$/i,
-  /^(member|first-start|unproven|rebuilt|auth-seen|client-urls|peers|peer-(access|runs))\.json$/i,
+  /^(lock|state|shared|rejected|member(-hints)?\.json|wal(\.new|\.damaged-\d+)?)$/i,
+  // Up to 0.10.0.
+  /^(removed|never-started|healing-id|provisional-revision)$/i,
+  /^(first-start|unproven|rebuilt|auth-seen|client-urls|peers|peer-(access|runs))\.json$/i,
 ];
 const TEMPORARY = /(\.keelson-\d+)?\.tmp$/;
 

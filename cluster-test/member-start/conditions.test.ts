@@ -240,7 +240,7 @@ const CONDITIONS: Readonly<Record<string, Condition>> = {
     scene,
   ) => {
     const waiting = t.rejects(scene.outcome(scene.both), unusable(scene, LOST));
-    const last = scene.name === 'startRaftNode' ? 'snapshot' : 'first-start.json';
+    const last = scene.name === 'startRaftNode' ? 'snapshot' : 'member.json';
     const startPeer = () => scene.start({ ...scene.both, name: 'b' });
     // A store's founder writes that file only once its peer responds.
     const peer = last === 'snapshot' ? undefined : startPeer();

@@ -1,44 +1,54 @@
 /**
  * Keeps a new member out of elections until the founders have agreed (S68). The member runs
  * meanwhile, because a program may await each start before the next. So it asks its peers over
- * their Raft links, and applies the rule of `service/founders.ts` to their answers.
+ * their Raft links, and lets `decide` judge their answers.
  *
  * A leader's messages always pass. That leader was elected without this member, and its handshake
  * has rejected the log if it knows another one (R66). They raise the term, which opens the gate.
  */
+import { assert } from '../../base/assert';
 import { backoff } from '../../base/backoff';
 import { NO_ID } from '../../base/encoding/hex-id';
 import { areLogMarks, markIn, type LogMarks } from '../../base/log-marks';
 import { delay } from '../../base/ports/clock';
 import type { MemberId, Message } from '../core';
-import {
-  describeMissingFounders,
-  logMark,
-  nextFoundingStep,
-  type FounderReport,
-  type FoundingStep,
-  type MemberLog,
-  type MemberRecord,
-} from '../service';
+import { decide, type Decision, type PeerReport } from '../identity';
+import { logMark, type MemberLog, type MemberRecord } from '../service';
 import { PeerTransport, type PeerTransportOptions, type TransportReceiver } from '../transport';
 import type { FoundedTable } from './member-table';
-import { writeAgreedLogs, type OpenDirectory } from './open-directory';
+import type { OpenDirectory } from './open-directory';
 import type { EmbeddedOptions } from './options';
 import { encodeJson } from './value-codec';
 
 const POLL_MS = { first: 10, max: 250 };
-const ROUND_MS = 2_000;
+/** The limit doubles whenever a connected peer needs longer. */
+const FIRST_ROUND_MS = 2_000;
+/** Keeps the doubling within the range of a timer. */
+const ROUND_MS_MAX = 3_600_000;
 const LOG_DELAY_MS = 6_000;
 const LOG_INTERVAL_MS = 10_000;
+
+/** The handshakes stop a member that has lost its directory, so it needs no remedy from here. */
+const FOUNDER = {
+  intent: 'found',
+  mayFound: true,
+  listenMs: 0,
+  recovery: '',
+  remedies: { replace: () => '', add: '', adopt: '' },
+} as const;
 
 interface Question {
   readonly kind: 'foundingQuestion';
   readonly round: string;
 }
 
-interface Answer extends Pick<FounderReport, 'stage' | 'logs' | 'hasSeenAsker'> {
+interface Answer {
   readonly kind: 'foundingAnswer';
   readonly round: string;
+  /** A member has `founded` the cluster until it sees an election. */
+  readonly stage: 'empty' | 'founded' | 'running';
+  readonly logs: LogMarks;
+  readonly hasSeenAsker: boolean;
   /** The names of the founders, with commas. */
   readonly founders: string;
 }
@@ -81,18 +91,21 @@ export class FoundingGate {
   readonly #options: EmbeddedOptions;
   readonly #owner: GateOwner;
   readonly #identity: OpenDirectory['wal']['identity'];
+  readonly #hints: OpenDirectory['hints'];
   readonly #answers = new Map<string, Answer>();
   #agreedLogs: LogMarks | undefined;
   #shownLogs: LogMarks;
+  #roundMs = FIRST_ROUND_MS;
   #rounds = 0;
   #round = '';
   #reason = 'the other members have yet to respond';
 
-  constructor(options: EmbeddedOptions, { wal, agreedLogs }: OpenDirectory, owner: GateOwner) {
+  constructor(options: EmbeddedOptions, { wal, hints }: OpenDirectory, owner: GateOwner) {
     this.#options = options;
     this.#owner = owner;
     this.#identity = wal.identity;
-    this.#agreedLogs = agreedLogs;
+    this.#hints = hints;
+    this.#agreedLogs = hints.value.founders;
     this.#shownLogs = [logMark(wal.identity)];
   }
 
@@ -128,7 +141,7 @@ export class FoundingGate {
     if (this.#isOpen()) return;
     const logs = (await this.#agree(signal)) ?? (await this.#learnLogs(signal));
     if (logs === undefined || signal.aborted) return;
-    await writeAgreedLogs(this.#options.disk, logs);
+    await this.#hints.update({ founders: logs });
     this.#agreedLogs = logs;
   }
 
@@ -140,6 +153,10 @@ export class FoundingGate {
       await this.#ask(repeats, signal);
       if (signal.aborted || this.#isOpen()) return undefined;
       const step = this.#decide();
+      assert(
+        'logs' in step || step.kind === 'wait',
+        'answers without a list lead only to a founding',
+      );
       if (step.kind === 'found') return step.logs;
       this.#shownLogs = step.kind === 'propose' ? step.logs : [logMark(this.#identity)];
       repeats = step.reason === this.#reason ? repeats + 1 : 0;
@@ -167,7 +184,7 @@ export class FoundingGate {
   /** Repeats the question, which is lost if a link is not open in both directions yet. */
   async #ask(repeats: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
-    const endMs = clock.monotonicMs() + ROUND_MS;
+    const endMs = clock.monotonicMs() + this.#roundMs;
     const awaited = (): MemberId[] => {
       const peers = this.#owner.transport().peers();
       return peers.flatMap(({ id, isConnected }) =>
@@ -182,39 +199,51 @@ export class FoundingGate {
       for (const id of awaited()) this.#send(id, { kind: 'foundingQuestion', round: this.#round });
       await delay(clock, backoff(POLL_MS, attempts++), signal);
     } while (!signal.aborted && awaited().length > 0 && clock.monotonicMs() < endMs);
+    if (awaited().length > 0) this.#roundMs = Math.min(2 * this.#roundMs, ROUND_MS_MAX);
   }
 
-  #decide(): FoundingStep {
-    const { name, directory } = this.#options;
-    const { memberId } = this.#identity;
-    const own = { memberId, name, log: logMark(this.#identity), shownLogs: this.#shownLogs };
-    const peers = [...this.#owner.table().members.values()].filter((each) => each.name !== name);
-    const reports = peers.map((each) => this.#report(each));
-    const step = nextFoundingStep(own, reports);
-    if (step !== undefined) return step;
-    const missing = peers.flatMap((each) => this.#whyMissing(each) ?? []);
-    return { kind: 'wait', reason: describeMissingFounders(missing, directory) };
+  #decide(): Decision {
+    const { name, clusterId, directory: location } = this.#options;
+    const members = [...this.#owner.table().members.values()];
+    const reports = members.filter((each) => each.name !== name).map((each) => this.#report(each));
+    return decide(
+      { ...FOUNDER, name, clusterId, members, location },
+      {
+        reports,
+        emptied: [],
+        backups: { kind: 'none' },
+        ownLog: logMark(this.#identity),
+        shownLogs: this.#shownLogs,
+      },
+    );
   }
 
-  #report({ memberId, name }: MemberRecord): FounderReport {
+  #report(listed: MemberRecord): PeerReport {
+    const { memberId, name } = listed;
     const answer = this.#answers.get(memberId);
     if (answer === undefined) {
-      return { memberId, name, stage: 'unknown', logs: [], hasSeenAsker: false };
+      const peer = this.#owner
+        .transport()
+        .peers()
+        .find(({ id }) => id === memberId);
+      const address = peer?.address ?? listed.address;
+      return { listed: { ...listed, address }, reason: peer?.reason ?? 'no answer' };
     }
+    const { stage, logs, hasSeenAsker, founders } = answer;
     const own = this.#owner.table().founders.join();
-    const obstacle =
-      `${name} was first started with ${answer.founders}, but this member with ${own}. All ` +
-      'founders need the same "members", and one that had others needs a new directory';
-    return { ...answer, memberId, name, ...(answer.founders !== own && { obstacle }) };
-  }
-
-  #whyMissing({ memberId, name }: MemberRecord): string | undefined {
-    const stage = this.#answers.get(memberId)?.stage;
-    if (stage === 'empty' || stage === 'founded') return undefined;
-    if (stage === 'running') return `${name} has run before, and no leader has called`;
-    const peers = this.#owner.transport().peers();
-    const { address, reason } = peers.find(({ id }) => id === memberId) ?? {};
-    return `${name} at ${address} does not respond${reason === undefined ? '' : ` (${reason})`}`;
+    const objection =
+      `${name} was first started with ${founders}, but this member with ${own}. All founders ` +
+      'need the same "members", and one that had others needs a new directory';
+    const status = {
+      clusterId: this.#options.clusterId,
+      memberId,
+      name,
+      role: stage === 'empty' ? 'empty' : 'follower',
+      term: stage === 'running' ? 1 : 0,
+      appliedIndex: 0,
+      founding: { logs, objection: founders === own ? undefined : objection },
+    };
+    return { listed, status, hasSeenAsker };
   }
 
   #answer(from: MemberId, { round }: Question): Answer {

@@ -2,7 +2,9 @@
 import t from 'tap';
 import { nullLogger } from '../../base/ports/logger';
 import { EmbeddedCluster } from '../test-support/embedded-cluster';
-import { writeAgreedLogs } from './open-directory';
+import { seal } from '../../base/encoding/sealed-json';
+import { RAFT_HINTS } from '../identity/hints';
+import { readRecord } from '../identity/record';
 
 const WAIT_MS = 20_000;
 
@@ -43,7 +45,7 @@ t.test('each founder stores the logs, even if a leader calls before it has agree
   for (let seed = 0; seed < 5; seed++) {
     const cluster = await EmbeddedCluster.start(`stores ${seed}`);
     await cluster.simulator.runFor(1_000);
-    t.ok([...cluster.disks.values()].every((disk) => disk.paths().includes('founders')));
+    t.ok([...cluster.disks.values()].every((disk) => disk.paths().includes(RAFT_HINTS.file)));
   }
 });
 
@@ -64,7 +66,7 @@ t.test('a founding survives a power cut at any moment', async (t) => {
 t.test('a founder accepts only the agreed logs, before its table has any', async (t) => {
   const cluster = new EmbeddedCluster('twin');
   for (const name of cluster.founders) await cluster.start(name);
-  const hasAgreed = () => cluster.disks.get('a')!.paths().includes('founders');
+  const hasAgreed = () => cluster.disks.get('a')!.paths().includes(RAFT_HINTS.file);
   while (!hasAgreed()) await cluster.simulator.runFor(1);
   for (const name of ['b', 'c']) lose(cluster, name);
   await cluster.simulator.runFor(1_000);
@@ -86,7 +88,8 @@ t.test(
       await cluster.start(name);
       await cluster.run(cluster.at(name).stop());
       const disk = cluster.disks.get(name)!.of(cluster.simulator.process('operator'));
-      await cluster.run(writeAgreedLogs(disk, ['0000000000000099=0000000000000099']));
+      const founders = ['0000000000000099=0000000000000099'];
+      await cluster.run(disk.replaceFile(RAFT_HINTS.file, seal({ founders })));
       await cluster.start(name);
     }
     await cluster.run(cluster.at('a').propose('first'));
@@ -94,3 +97,14 @@ t.test(
     t.strictSame(await cluster.items('c'), ['first']);
   },
 );
+
+t.test('founders agree although each answer takes longer than the first round', async (t) => {
+  const cluster = new EmbeddedCluster('slow');
+  Object.assign(cluster.network.conditions, { delayMinMs: 1_500, delayMaxMs: 1_500 });
+  for (const name of ['a', 'b', 'c']) await cluster.start(name);
+  await cluster.simulator.runFor(90_000);
+  for (const [name, disk] of cluster.disks) {
+    const files = disk.of(cluster.simulator.process('operator'));
+    t.equal((await cluster.run(readRecord(RAFT_HINTS, files))).founders?.length, 3, name);
+  }
+});

@@ -14,7 +14,6 @@ import {
   MemberPeers,
   peersOf,
   ProposalTracker,
-  writePeerRuns,
   type CreateError,
   type FailureKind,
   type Proposer,
@@ -84,11 +83,13 @@ export function joinParts(
     table: () => machine.table,
     term: () => node.leadership().term,
   });
-  const { wal, peerRuns: remembered = [] } = opened;
+  const { wal, hints } = opened;
+  const { peerRuns: remembered = [] } = hints.value;
   const runs = new PeerRuns({ log: wal.log, clock, logger, remembered });
   const savePeerRuns = (): Promise<void> => {
     const kept = runs.records().filter(({ memberId }) => !machine.table.removed.has(memberId));
-    return writePeerRuns(options, kept);
+    if (kept.length > 0) hints.note({ peerRuns: kept });
+    return hints.settled();
   };
   const transport = createTransport(
     options,

@@ -5,14 +5,12 @@
  * member votes only after both exist. So a snapshot without a WAL, or a used WAL without a
  * snapshot, means lost data and not an interrupted first start (R66).
  */
-import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { isVolumeEntry } from '../../base/files/member-entries';
-import { areLogMarks, type LogMarks } from '../../base/log-marks';
-import type { Disk } from '../../base/ports/disk';
 import { simpleConfState, type Index, type Term } from '../core';
 import { raftError, type RaftError } from '../errors';
-import { readPeerRuns, type PeerAddress } from '../service';
-import type { PeerRun } from '../transport/peer-runs';
+import { openHints, RAFT_HINTS, type Hints } from '../identity/hints';
+import { readRecord, type OpenRecord } from '../identity/record';
+import type { PeerAddress } from '../service';
 import { openWal, readLogExtent, type Wal } from '../wal';
 import { openOrHealWal } from '../wal/heal';
 import { foundingTable } from './member-table';
@@ -27,10 +25,8 @@ import { encodeState } from './state-codec';
 
 /** Relative to the member's directory. */
 export const WAL_DIRECTORY = 'wal';
-/** The marks of the founders' logs, one on each line. */
-const AGREED_LOGS_FILE = 'founders';
-/** A first start that is undone may leave `peer-runs.json`. */
-const BEFORE_FIRST_SNAPSHOT = /^(lock|wal|snapshot\.tmp|peer-runs\.json(\.tmp)?)$/;
+/** A first start that is undone may leave its hints, which were `peer-runs.json` in 0.10.0. */
+const BEFORE_FIRST_SNAPSHOT = /^(lock|wal|snapshot\.tmp|(member-hints|peer-runs)\.json(\.tmp)?)$/;
 
 /** What to do about a cluster that will never have a quorum again. */
 export const LOST_MAJORITY_REMEDY =
@@ -45,10 +41,7 @@ export const REMEDY: string =
 export interface OpenDirectory {
   readonly wal: Wal;
   readonly snapshot: StoredSnapshot;
-  /** The logs with which this member has founded the cluster, if it has. */
-  readonly agreedLogs?: LogMarks | undefined;
-  /** How far it had seen its peers' logs at its last stop (R71). */
-  readonly peerRuns?: readonly PeerRun[];
+  readonly hints: OpenRecord<Hints>;
 }
 
 /** The members that the options name. */
@@ -70,21 +63,8 @@ export async function openDirectory(options: EmbeddedOptions): Promise<OpenDirec
   if (snapshot.name !== options.name) {
     throw unusable(options, `it belongs to the member "${snapshot.name}"`);
   }
-  const agreedLogs = await readAgreedLogs(options.disk);
-  const peerRuns = await readPeerRuns(options);
-  return { wal: await openLog(options, snapshot), snapshot, agreedLogs, peerRuns };
-}
-
-/** Must finish before the member votes (S68). */
-export function writeAgreedLogs(disk: Disk, logs: LogMarks): Promise<void> {
-  return disk.replaceFile(AGREED_LOGS_FILE, utf8(`${logs.join('\n')}\n`));
-}
-
-/** Ignores a damaged file. The member table has the logs too, from the first election on. */
-async function readAgreedLogs(disk: Disk): Promise<LogMarks | undefined> {
-  const bytes = await disk.readFile(AGREED_LOGS_FILE);
-  const logs = bytes && fromUtf8(bytes).trimEnd().split('\n');
-  return areLogMarks(logs) ? logs : undefined;
+  const hints = await openHints(RAFT_HINTS, options);
+  return { wal: await openLog(options, snapshot), snapshot, hints };
 }
 
 /** The error for a member that must exist, and has no data. */
@@ -102,11 +82,12 @@ async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory>
   if (stranger !== undefined) {
     throw unusable(options, `a new member needs an empty directory, but it has "${stranger}"`);
   }
+  const hints = await openHints(RAFT_HINTS, options);
   const snapshot = firstSnapshot(options);
   const wal = await openLog(options, undefined);
   try {
     await disk.replaceFile(SNAPSHOT_FILE, encodeSnapshotFile(snapshot));
-    return { wal, snapshot };
+    return { wal, snapshot, hints };
   } catch (error) {
     await wal.close();
     throw error;
@@ -115,7 +96,7 @@ async function createDirectory(options: EmbeddedOptions): Promise<OpenDirectory>
 
 /** Whether a directory without a snapshot belongs to a member that may have voted. */
 async function hasRun(options: EmbeddedOptions, names: readonly string[]): Promise<boolean> {
-  if (names.includes(AGREED_LOGS_FILE)) return true;
+  if ((await readRecord(RAFT_HINTS, options.disk)).founders !== undefined) return true;
   if (!names.every((name) => BEFORE_FIRST_SNAPSHOT.test(name))) return false;
   const memberId = options.idOf(options.name);
   const extent = await readLogExtent({ ...options, directory: WAL_DIRECTORY, memberId });

@@ -155,7 +155,7 @@ t.test('R44 a snapshot that the log does not record yet is the whole state', asy
 
 t.test('a start without the snapshot names that loss, whatever its options', async (t) => {
   const cluster = await crashed('no snapshot');
-  for (const lost of ['snapshot', 'founders']) {
+  for (const lost of ['snapshot', 'member-hints.json']) {
     change(cluster, 'a', (files) => files.delete(lost));
     for (const mustExist of [true, false]) {
       await t.rejects(cluster.start('a', { mustExist }), /snapshot is missing.*salvageRaftState/);

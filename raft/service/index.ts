@@ -5,12 +5,10 @@
 export type { Demand } from '../../base/async/admission/admission';
 export type { CreateError, FailureKind } from './failures';
 export { decodeFencedProposal, encodeFencedProposal, withFence } from './fenced-proposal';
-export * from './founders';
 export { LinearizableRead } from './linearizable-read';
 export { logMark, type MemberLog } from './log-mark';
 export { MemberPeers, peersOf, type LogIdRecord } from './member-peers';
 export { judgeChange, type ChangeVerdict, type MemberChange } from './member-rules';
 export * from './member-table';
-export { readPeerRuns, writePeerRuns } from './peer-runs-file';
 export { ProposalTracker, type ProposalTrackerOptions } from './proposal-tracker';
 export type { LeaderLog, Leadership, LeaseUse, Proposer } from './proposer';

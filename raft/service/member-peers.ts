@@ -34,6 +34,7 @@ export function peersOf(
       id: memberId as MemberId,
       name,
       address,
+      configuredAddress: seeds.find((seed) => seed.name === name)?.address,
       ...(logId !== NO_ID && { logId, incarnation }),
     })),
   ];

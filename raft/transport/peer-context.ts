@@ -11,6 +11,7 @@ import type { TransportReceiver } from './transport';
 export interface PeerContext {
   readonly id: MemberId;
   readonly address: string;
+  readonly configuredAddress?: string | undefined;
   readonly name: string;
   /** As the members table knows it; undefined before first contact. */
   readonly logId?: string;

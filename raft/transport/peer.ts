@@ -49,8 +49,8 @@ export class Peer {
   listedAddress: string;
   /** From the peer's last hello. This member's table is outdated if it was down during a move. */
   #announced: string | undefined;
-  /** Alternates after each failed dial. */
-  #triesAnnounced = false;
+  /** Each one leads to the next of the peer's addresses. */
+  #failedDials = 0;
   #dialledAt = '';
   readonly #context: PeerContext;
   readonly #queue = new OutboundQueue({
@@ -89,12 +89,14 @@ export class Peer {
   /** Where it responds, or else where it is dialled next. */
   get address(): string {
     if (this.#isReceiving) return this.#dialledAt;
-    return (this.#triesAnnounced ? this.#announced : undefined) ?? this.listedAddress;
+    const all = new Set([this.listedAddress, this.#announced, this.#context.configuredAddress]);
+    const known = [...all].filter((address) => address !== undefined);
+    return known[this.#failedDials % known.length] ?? this.listedAddress;
   }
 
   /** Applies from the next dial. Open links stay: the peer serves there until it restarts (N12). */
   move(address: string): void {
-    if (address !== this.listedAddress) this.#triesAnnounced = false;
+    if (address !== this.listedAddress) this.#failedDials = 0;
     this.listedAddress = address;
   }
 
@@ -355,7 +357,7 @@ export class Peer {
     const isClosedHere = link.isClosedHere === true;
     if (reportDial(own, { ...dial, peerId, isClosedHere })) this.logRefusal(reason.message);
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
-    if (!wasReceiving) this.#triesAnnounced = !this.#triesAnnounced;
+    if (!wasReceiving) this.#failedDials += 1;
     // A peer that updates its table of members is alive.
     if (reason.code === CLOSE_CODES.removed) this.#isSuspected = false;
     else if (wasReceiving && !PEER_GONE.includes(reason.code)) {

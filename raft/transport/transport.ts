@@ -65,6 +65,8 @@ export interface PeerOptions {
   readonly id: MemberId;
   /** `host:port` */
   readonly address: string;
+  /** Where this member's settings have it. It is dialled there too if `address` fails (N12). */
+  readonly configuredAddress?: string | undefined;
   /** A DNS name that its certificate must carry; ignored without TLS. */
   readonly name: string;
   /** The log id at first contact, if the members table has it. Any other is rejected (R66). */

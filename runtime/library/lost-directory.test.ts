@@ -3,9 +3,7 @@ import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { hasCode } from '../../base/error';
-import { RealDisk } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
-import { forgetOwnLog } from '../../store/replica';
 import { salvageRaftState, startRaftNode } from '../raft-entry';
 import { openStore } from '../store-entry';
 import { freeMembers, memberOptions } from './store/test-support';
@@ -320,7 +318,17 @@ t.test('openStore: the state of an earlier store does not take the WAL of a new 
   rmSync(join(directory, 'state'), { recursive: true });
   cpSync(join(earlier, 'state'), join(directory, 'state'), { recursive: true });
   await t.rejects(run(directory, 0), /state and wal in .* are from different stores/);
-  const disk = new RealDisk(directory);
-  await forgetOwnLog(disk).finally(() => disk.close());
-  await t.resolves(run(directory, 0), 'after a repair, any WAL counts');
+});
+
+t.test('openStore: members that all get new addresses serve', async (t) => {
+  const root = t.testdir();
+  for (const count of [1, 2]) {
+    const members = await freeMembers('a', 'b', 'c');
+    const stores = await Promise.all(
+      Object.keys(members).map((id) => openStore(memberOptions(root, id, members))),
+    );
+    await stores[0]!.put(`/${count}`, '');
+    t.equal((await stores[2]!.count({ prefix: '/' })).count, count);
+    await Promise.all(stores.map((store) => store.close()));
+  }
 });

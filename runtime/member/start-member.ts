@@ -21,8 +21,8 @@ import {
   checkWithPeers,
   type JudgedMember,
   type PeerVerdict,
-} from '../../raft/service/peer-verdict';
-import { WatchedNetwork } from '../../raft/service/watched-network';
+} from '../../raft/identity/peer-verdict';
+import { WatchedNetwork } from '../../raft/identity/watched-network';
 import { startService, type Defer, type ServiceContext } from '../service';
 import { takeDirectory, type DirectoryClaim, type TakenDirectory } from './take-directory';
 
@@ -52,9 +52,7 @@ type JudgedFacts = Omit<JudgedMember, 'directory' | 'writeFile' | 'network' | 'c
 /** A member that listens. */
 export interface OpenedMember<Member> {
   readonly member: Member;
-  /** What its peers have said about its directory. */
-  readonly peers: WatchedNetwork;
-  /** Judges it by their answers, as the libraries do before they serve (R66). */
+  /** Judges it by its peers' answers, as the libraries do before they serve (R66). */
   readonly checkWithPeers: (member: JudgedFacts) => PeerVerdict;
   /** Step 5. Call it before a client can get a response. */
   readonly admit: () => void;
@@ -120,7 +118,6 @@ function siteOf(
     const own = { directory: held.path, writeFile, network, clock: context.clock };
     return {
       member,
-      peers: network,
       checkWithPeers: (facts) => checkWithPeers({ ...facts, ...own }),
       admit: () => (undo = undefined),
     };

@@ -1,4 +1,5 @@
 /** What every form of the store adds to `start-member.ts`: its identity, engines and replica. */
+import { isDeepStrictEqual } from 'node:util';
 import { CommandError } from '../../base/failure';
 import type { HeldDirectory } from '../../base/node/disk/held-directory';
 import { openFilesLimit } from '../../base/node/process/open-files-limit';
@@ -14,12 +15,7 @@ import {
   type ReplicaConfig,
 } from '../../store/replica';
 import { tuningWith } from '../../store/tuning';
-import {
-  hasHadLog,
-  noteLogCreated,
-  rejectLostData,
-  type LossSteps,
-} from '../../setup/data-dir/lost-data';
+import { hasHadLog, rejectLostData, type LossSteps } from '../../setup/data-dir/lost-data';
 import {
   checkMemberDirectory,
   checkMemberFile,
@@ -27,7 +23,7 @@ import {
   readMemberFile,
 } from '../../setup/data-dir/member-file';
 import { ClusterLog, type ClusterView } from '../../store/replica/membership/cluster-log';
-import { KnownPeers } from '../../setup/data-dir/known-peers';
+import { knownPeersOf, readKnownPeers } from '../../setup/data-dir/known-peers';
 import { observeCluster } from '../../store/replica/membership/observe-cluster';
 import { openOnFullDisk } from '../../store/replica/recovery/open-on-full-disk';
 import { probeLevel } from './probe-level';
@@ -74,7 +70,7 @@ export interface StoreSite extends Omit<MemberSite, 'open' | 'lost'> {
 }
 
 /** A replica that listens. */
-export interface OpenedReplica extends Pick<OpenedMember<Replica>, 'peers' | 'checkWithPeers'> {
+export interface OpenedReplica extends Pick<OpenedMember<Replica>, 'checkWithPeers'> {
   readonly replica: Replica;
   readonly log: ClusterLog;
   /** Resolves after the stop, and rejects if the replica fails or its directory is lost. */
@@ -148,9 +144,8 @@ async function openReplica(
   { clock, random, logger }: ServiceContext,
 ): Promise<OpenedReplica> {
   const { path: directory } = held;
-  const known = new KnownPeers(directory, parts.config.peers, logger);
   const config = {
-    rememberedPeers: known.remembered,
+    rememberedPeers: held.useSync(readKnownPeers),
     ...parts.config,
     // Its votes were in the log, even if state and log are gone together (R66).
     isLogCreationAllowed: parts.config.isLogCreationAllowed !== false && !held.useSync(hasHadLog),
@@ -186,13 +181,22 @@ async function openReplica(
   const log = new ClusterLog(logger, config.peers);
   const admit: OpenedReplica['admit'] = (onView) => {
     opened.admit();
-    held.useSync(noteLogCreated);
     const stop = observeCluster(replica, clock, (view) => {
       log.observe(view);
-      known.update(view.list.members);
+      rememberPeers(replica, config.peers, view.list.members);
       onView?.(view);
     });
     defer(stop);
   };
   return { ...opened, replica, log, ended, admit };
+}
+
+function rememberPeers(
+  { hints }: Replica,
+  configured: ReplicaConfig['peers'],
+  members: ReplicaConfig['peers'],
+): void {
+  const peers = knownPeersOf(members);
+  const known = hints.value.peers ?? knownPeersOf(configured);
+  if (peers.length > 0 && !isDeepStrictEqual(peers, known)) hints.note({ peers });
 }

@@ -1,7 +1,7 @@
 /** Starts a replica of `keelson replica`, `up` or `serve`, after its first start if it is empty. */
 import { CommandError } from '../../base/failure';
 import { RAFT_PROFILES } from '../../raft';
-import { redialMsOf } from '../../raft/service';
+import { redialMsOf } from '../../raft/identity';
 import type { MemberAddress } from '../../store/membership';
 import type { FirstIdentity } from '../../store/replica';
 import { withMembers } from '../../setup/machines/plan';
@@ -133,5 +133,5 @@ function storeHealed(
     const next = { ...file, members };
     return file.bundleOf === undefined ? next : withMembers(next, current);
   });
-  writeMemberFile(anchored, { clusterId, memberId, name, isNew: true });
+  writeMemberFile(anchored, { clusterId, memberId, name, phase: 'new' });
 }

@@ -293,7 +293,10 @@ t.test('a new member that has no state yet answers only the members that it dial
   t.equal(await secretAt(joiner), '42');
   await joiner.close();
   const files = readdirSync(join(directory, 'empty'), { recursive: true, encoding: 'utf8' });
-  t.equal(files.filter((name) => name.endsWith('auth-seen.json')).length, 2, 'for a restart');
+  const records = files.filter((name) => name.endsWith('member.json'));
+  const hasSeen = (name: string) =>
+    readFileSync(join(directory, 'empty', name)).includes('authSeen');
+  t.equal(records.filter(hasSeen).length, 2, 'for a restart');
 });
 
 t.test('a member that missed auth enable serves no key at its start', async (t) => {

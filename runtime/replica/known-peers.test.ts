@@ -1,7 +1,7 @@
 /** A member whose settings list only itself, after others have joined it. */
 import dns from 'node:dns';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
@@ -9,6 +9,7 @@ import { utf8 } from '../../base/encoding/bytes';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { pollUntil, turnUntil, withTimeout } from '../../base/test-support/wait';
+import { readKnownPeers } from '../../setup/data-dir/known-peers';
 import type { Revision } from '../../store';
 import { startIdentifiedReplica } from './identified-replica';
 import type { RunningReplica } from './start-replica';
@@ -27,14 +28,14 @@ t.test('it rebuilds a lost state from the members that were added (S7)', async (
   const alone = { ...common, name: 'm0', members: [first!] };
   const founder = await startMember(t, alone);
   await founder.replica.kv.optimisticPut(utf8('key'), utf8('1'), 0 as Revision);
-  const file = join(common.dataDir, 'm0', 'peers.json');
-  t.notOk(existsSync(file), 'settings that are current need no file');
+  const known = () => readKnownPeers(join(common.dataDir, 'm0'));
+  t.strictSame(known(), [], 'settings that are current need no record');
   const added = { ...second!, memberId: '00000000000000ee' };
   await founder.replica.membership.memberAdd(added);
   await hasKey(
     await startMember(t, { ...common, name: 'm1', members: [first!, added], join: true }),
   );
-  await turnUntil(() => existsSync(file));
+  await turnUntil(() => known().length === 2);
   await founder.close();
   rmSync(join(common.dataDir, 'm0', 'state'), { recursive: true });
 

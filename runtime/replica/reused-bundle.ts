@@ -2,8 +2,6 @@
  * A restored bundle has data, so a second copy of it does not look like a lost disk. Its peers
  * would reject it, and copies on all machines would take the cluster back to the restore (S68).
  */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { moveSync } from '../../base/files/durable';
 import { RealDisk } from '../../base/node/disk/real-disk';
 import type { Network } from '../../base/ports/network';
@@ -14,7 +12,7 @@ import {
   type ClusterFile,
   type ClusterMember,
 } from '../../setup/data-dir/data-directory';
-import { lockMemberDirectory } from '../../setup/data-dir/member-file';
+import { lockMemberDirectory, readMemberFile } from '../../setup/data-dir/member-file';
 import { withOwnDirectory } from '../../setup/data-dir/own-directories';
 import type { ServiceContext } from '../service';
 
@@ -31,7 +29,8 @@ export interface BundleMember {
 
 /** Whether the directory has a restored state, and has never run. */
 export function isUnusedRestore(directory: string): boolean {
-  return existsSync(join(directory, 'never-started'));
+  const found = readMemberFile(directory);
+  return typeof found === 'object' && found.phase === 'restored';
 }
 
 /** Moves an unused restore aside if the member is known to have run from another copy. */

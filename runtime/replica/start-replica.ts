@@ -50,13 +50,7 @@ export interface StartReplicaOptions extends IdentityOptions, DataOptions, SlowO
 /** The settings that only `keelson etcd` offers. `raft` replaces the profile. */
 export interface ReplicaTuning extends Pick<
   ReplicaConfig,
-  | 'raft'
-  | 'limits'
-  | 'slowThresholds'
-  | 'announcedName'
-  | 'formerClusters'
-  | 'token'
-  | 'awaitsAuthentication'
+  'raft' | 'limits' | 'slowThresholds' | 'announcedName' | 'token' | 'awaitsAuthentication'
 > {
   readonly login?: LoginOptions;
 }

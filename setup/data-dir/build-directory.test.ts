@@ -2,6 +2,7 @@ import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
+import { seal } from '../../base/encoding/sealed-json';
 import { lockDirectory } from '../../base/node';
 import { buildDirectory } from './build-directory';
 import { buildingPath } from './unfinished-build';
@@ -47,20 +48,28 @@ t.test('an empty directory is filled in place, also through a link', async (t) =
 });
 
 t.test('a build replaces what a first start has left, unless that still runs', async (t) => {
-  const left = { lock: 'process 1, started then\n', 'first-start.json': '{}' };
+  const left = {
+    lock: 'process 1, started then\n',
+    'member.json': Buffer.from(seal({ phase: 'empty' })),
+  };
   const parent = t.testdir({
     killed: left,
+    older: { lock: left.lock, 'first-start.json': '{}' },
+    named: { 'member.json': Buffer.from(seal({ phase: 'new', memberId: '1' })) },
     running: { ...left },
     foreign: { lock: 'mine' },
     more: { ...left, notes: '' },
   });
-  await restore(join(parent, 'killed'));
-  t.same(readdirSync(join(parent, 'killed')), ['cluster.json']);
+  for (const name of ['killed', 'older']) {
+    await restore(join(parent, name));
+    t.same(readdirSync(join(parent, name)), ['cluster.json']);
+  }
   const lock = await lockDirectory(join(parent, 'running'));
   await t.rejects(restore(join(parent, 'running')), /locked by a running replica/);
   if ('release' in lock) await lock.release();
-  for (const name of ['foreign', 'more']) await t.rejects(restore(join(parent, name)), /not empty/);
-  t.same(readdirSync(join(parent, 'more')).sort(), ['first-start.json', 'lock', 'notes']);
+  for (const name of ['foreign', 'more', 'named'])
+    await t.rejects(restore(join(parent, name)), /not empty/);
+  t.same(readdirSync(join(parent, 'more')).sort(), ['lock', 'member.json', 'notes']);
 });
 
 t.test('a build takes back what an interrupted one has moved, unless that was all', async (t) => {

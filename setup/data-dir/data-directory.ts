@@ -24,7 +24,7 @@ import { withFileLock } from '../../base/node/disk/file-lock';
 import { HeldDirectory } from '../../base/node/disk/held-directory';
 import type { Random } from '../../base/ports/random';
 import { CommandError } from '../../base/failure';
-import { founderIdOf } from '../../store/replica/membership/founder-id';
+import { founderIdOf } from '../../raft/identity/founder-id';
 import { removeAbandonedFiles, temporaryOf } from './abandoned-files';
 import { atOwnPath, confirmOwnPath } from './own-directories';
 import { rejectUnfinishedRestore } from './unfinished-build';

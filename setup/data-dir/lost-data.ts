@@ -1,13 +1,12 @@
 /**
  * Tells a member that has lost its log and state from one that never had any (S68). `member.json`
- * is written before both, so it has `isNew` until the log exists.
+ * is written before both, so it has the phase `new` until the log exists.
  */
 import { existsSync } from 'node:fs';
 import { CommandError } from '../../base/failure';
-import { isNoSpace } from '../../base/no-space';
-import { describeLossRemedy } from '../../store/replica/first-start/loss-remedy';
+import { describeLossRemedy } from '../../raft/identity/loss-remedy';
 import type { MemberAddress } from '../../store/membership';
-import { checkMemberDirectory, lacksData, readMemberFile, updateMemberFile } from './member-file';
+import { checkMemberDirectory, lacksData, readMemberFile } from './member-file';
 
 type Member = Pick<MemberAddress, 'memberId' | 'name'>;
 
@@ -57,18 +56,7 @@ export const LIBRARY_STEPS: LossSteps = {
 /** Whether the directory's member has had a log. It must never create a second one (R66). */
 export function hasHadLog(directory: string): boolean {
   const found = readMemberFile(directory);
-  return typeof found === 'object' && found.isNew !== true;
-}
-
-/** Call this under the directory's lock, once the log exists and before clients are served. */
-export function noteLogCreated(directory: string): void {
-  if (hasHadLog(directory)) return;
-  try {
-    updateMemberFile(directory, { isNew: undefined });
-  } catch (error) {
-    // A store must open on a full disk. The next start tries again.
-    if (!isNoSpace(error)) throw error;
-  }
+  return typeof found === 'object' && found.phase !== 'new';
 }
 
 /**

@@ -5,77 +5,64 @@ import { isMemberEntry, isVolumeEntry } from '../../base/files/member-entries';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode } from '../../base/node/errors';
 import type { RealDisk } from '../../base/node/disk/real-disk';
-import type { MemberAddress } from '../../store/membership';
+import { seal } from '../../base/encoding/sealed-json';
+import { decodeRecord, type RecordFormat } from '../../raft/identity/record';
+import { describeCorruptFile, IDENTITY } from '../../store/replica/records/identity';
+import type {
+  FirstMember,
+  IdentityRecord,
+  MemberFile,
+} from '../../store/replica/records/identity-record';
 import { writePrivateFile } from './data-directory';
 import { CommandError } from '../../base/failure';
 
-/** A member of the cluster, as it was at the first start of this directory's member. */
-export interface FirstMember extends MemberAddress {
-  /** What `address` stands for, if members had several URLs or different schemes. */
-  readonly urls?: readonly string[];
+export { describeCorruptFile, type FirstMember, type MemberFile };
+
+/** The files that a copy of a member needs beside its data, whichever release has written it. */
+export const IDENTITY_FILES: readonly string[] = [IDENTITY.file, ...IDENTITY.olderFiles];
+
+/** Reads one of the two records. A directory that does not exist has no files. */
+export function readRecordIn<Value>(directory: string, format: RecordFormat<Value>): Value {
+  return decodeRecord(format, (name) => {
+    try {
+      return readFileSync(join(directory, name));
+    } catch (error) {
+      if (systemCode(error) === 'ENOENT') return undefined;
+      throw error;
+    }
+  });
 }
 
-/** What the file says. */
-export interface MemberFile {
-  readonly clusterId: string;
-  readonly memberId: string;
-  readonly name: string;
-  /** The member has yet to create its log. */
-  readonly isNew?: boolean | undefined;
-  /** For `keelson etcd`: all members at this member's first start, which no flag repeats. */
-  readonly members?: readonly FirstMember[] | undefined;
-  /** With `members`: the cluster existed before this member. */
-  readonly joins?: boolean | undefined;
-  /** With `members`: identifies etcd's database beside the directory, as it was at the restore. */
-  readonly etcdDigest?: string | undefined;
-  /** With `members`: the clusters that recoveries have replaced with this one. */
-  readonly formerClusterIds?: readonly string[] | undefined;
-  /** With `members`: a start has left the file `member` beside the directory. */
-  readonly hasNotice?: boolean | undefined;
-  /** With `members`: its last start had `--force-new-cluster`. */
-  readonly wasForced?: boolean | undefined;
-}
-
+/** `missing` also for a member that has yet to get its IDs. */
 export function readMemberFile(directory: string): MemberFile | 'missing' | 'damaged' {
-  let text: string;
+  const record = readRecordIn(directory, IDENTITY);
+  if (record === 'damaged') return record;
+  return record.memberId === undefined ? 'missing' : (splitRecord(record).member as MemberFile);
+}
+
+/** Whether the directory has a member's IDs, even damaged ones. */
+export function hasMemberFile(directory: string): boolean {
+  if (!existsSync(join(directory, IDENTITY.file))) return false;
   try {
-    text = readFileSync(join(directory, 'member.json'), 'utf8');
-  } catch (error) {
-    if (systemCode(error) === 'ENOENT') return 'missing';
-    throw error;
-  }
-  try {
-    const { clusterId, memberId, name, members, joins, ...rest } = JSON.parse(text) as Record<
-      string,
-      unknown
-    >;
-    if (typeof clusterId !== 'string' || typeof memberId !== 'string') return 'damaged';
-    const isNew = rest['isNew'] === true;
-    const identity = { clusterId, memberId, name: String(name), ...(isNew && { isNew }) };
-    if (members === undefined) return identity;
-    if (!Array.isArray(members) || !members.every(isMember)) return 'damaged';
-    const { etcdDigest, formerClusterIds, hasNotice, wasForced } = rest;
-    return {
-      ...identity,
-      members,
-      joins: joins === true,
-      ...(typeof etcdDigest === 'string' && { etcdDigest }),
-      ...(Array.isArray(formerClusterIds) && { formerClusterIds: formerClusterIds.map(String) }),
-      ...(hasNotice === true && { hasNotice }),
-      ...(wasForced === true && { wasForced }),
-    };
+    return readMemberFile(directory) !== 'missing';
   } catch {
-    // Not JSON: the caller says so with the path.
-    return 'damaged';
+    // A file that cannot be read may have them.
+    return true;
   }
 }
 
-/** The message for a file that cannot be parsed. No backup has it. */
-export function describeCorruptFile(directory: string): string {
-  return (
-    `${join(directory, 'member.json')} is corrupt. Replace this member if it has peers. ` +
-    'Otherwise save its data with keelson snapshot salvage, and restore that file.'
-  );
+/** Whether a founder has offered a log to the others, and has yet to create it. */
+export function hasOfferedLog(directory: string): boolean {
+  const record = lacksData(directory) ? readRecordIn(directory, IDENTITY) : undefined;
+  return typeof record === 'object' && record.firstStart?.unusedLogId !== undefined;
+}
+
+/** Separates whose directory it is from what its starts have noted. */
+function splitRecord({ firstStart, provisionalRevision, authSeen, ...member }: IdentityRecord): {
+  readonly member: Partial<MemberFile>;
+  readonly notes: Partial<IdentityRecord>;
+} {
+  return { member, notes: { firstStart, provisionalRevision, authSeen } };
 }
 
 /** Whether a member's directory has neither a log nor a state, with or without `member.json`. */
@@ -97,20 +84,13 @@ function isAbsentOrEmpty(path: string): boolean {
   }
 }
 
-/** Whether parsed JSON names a member. */
-export function isMember(
-  value: Partial<Record<keyof MemberAddress, unknown>>,
-): value is MemberAddress {
-  return [value.memberId, value.name, value.address].every((each) => typeof each === 'string');
-}
-
 /** Reads the file of a directory that must be a member's. */
 export function requireMemberFile(directory: string): MemberFile {
   const found = readMemberFile(directory);
   if (typeof found === 'object') return found;
   if (found === 'damaged') throw new CommandError(describeCorruptFile(directory));
   const ofEtcd = join(directory, 'keelson');
-  const example = existsSync(join(ofEtcd, 'member.json')) ? ofEtcd : '.keelson/replica-1';
+  const example = hasMemberFile(ofEtcd) ? ofEtcd : '.keelson/replica-1';
   throw new CommandError(
     `No member found in ${directory} (no readable member.json). Specify a member directory, ` +
       `such as ${example}.`,
@@ -132,9 +112,13 @@ export async function lockMemberDirectory(
   );
 }
 
-/** Writes `member.json`, which says whose directory it is. */
+/** Says whose directory it is. No replica may run there, since that writes the file itself. */
 export function writeMemberFile(directory: string, member: MemberFile): void {
-  writePrivateFile(join(directory, 'member.json'), `${JSON.stringify(member, undefined, 2)}\n`);
+  const stored = readRecordIn(directory, IDENTITY);
+  if (stored === 'damaged') throw new CommandError(describeCorruptFile(directory));
+  const phase = member.phase ?? (stored.phase === 'empty' ? 'running' : stored.phase);
+  const record = { ...member, phase, ...splitRecord(stored).notes };
+  writePrivateFile(join(directory, IDENTITY.file), seal(record));
 }
 
 /** The caller must hold the directory's lock. */
@@ -148,8 +132,9 @@ export function lineageOf(directory: string): readonly string[] {
   return [...formerClusterIds, clusterId];
 }
 
-/** A crash in the first moment leaves member.json under the name that it is written by. */
-const IN_EMPTY_DIRECTORY = /^(lock|(healing-id|first-start\.json)(\.tmp)?)$|^member\.json\./;
+/** What a first start leaves before the member has IDs, also in 0.10.0, and after a crash. */
+const IN_EMPTY_DIRECTORY =
+  /^(lock|(healing-id|first-start\.json)(\.tmp)?)$|^member(-hints)?\.json($|\.)/;
 /** Marks the data of a cluster or of etcd, or an unfinished restore. */
 const OTHER_DATA =
   /^(member|(cluster|up)\.json|keelson\.(restoring|initializing)|\.keelson-unfinished)$/;
@@ -161,13 +146,13 @@ type OtherFiles = 'allowed' | 'rejected';
 export function checkMemberDirectory(directory: string, otherFiles: OtherFiles): void {
   const entries = entriesOf(directory).filter((entry) => !IN_EMPTY_DIRECTORY.test(entry));
   // After the listing, because another process may be creating the member.
-  if (existsSync(join(directory, 'member.json'))) return;
+  if (hasMemberFile(directory)) return;
   const isInTheWay = (entry: string): boolean =>
     otherFiles === 'rejected' || blocksNewMember(directory, entry);
   const name = hasForeignLock(directory) ? 'lock' : entries.find(isInTheWay);
   if (name === undefined) return;
   const path = join(directory, name);
-  const remedy = existsSync(join(path, 'member.json'))
+  const remedy = hasMemberFile(path)
     ? "It holds a member's data, so keep it. Use it as the directory, or move its contents up."
     : "Choose a store's own directory, or a new one.";
   throw new CommandError(
@@ -190,7 +175,8 @@ export function blocksNewMember(directory: string, entry: string): boolean {
 export function leftByFirstStart(directory: string): readonly string[] {
   const entries = entriesOf(directory);
   const isLeft = (entry: string): boolean => IN_EMPTY_DIRECTORY.test(entry) && isMemberEntry(entry);
-  return entries.every(isLeft) && !hasForeignLock(directory) ? entries : [];
+  const isEmpty = entries.every(isLeft) && !hasMemberFile(directory);
+  return isEmpty && !hasForeignLock(directory) ? entries : [];
 }
 
 /** Whether the file `lock` is a user's own, which a lock would overwrite. */
@@ -217,7 +203,7 @@ export function checkMemberFile(
       clusterId,
       memberId,
       name,
-      isNew: true,
+      phase: 'new',
       members,
       joins,
       wasForced,

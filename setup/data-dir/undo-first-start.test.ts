@@ -22,8 +22,6 @@ t.test('it removes only what the start has created', (t) => {
 
 for (const [kind, name] of [
   ['store', 'member.json'],
-  ['store', 'first-start.json'],
-  ['store', 'healing-id'],
   ['raft', 'snapshot'],
   // On macOS, the removal of the lower-case name would delete these.
   ['store', 'State'],

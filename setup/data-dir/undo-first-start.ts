@@ -6,17 +6,17 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncDirectorySync } from '../../base/files/durable';
 import type { HeldDirectory } from '../../base/node/disk/held-directory';
+import { hasHadLog } from './lost-data';
+import { updateMemberFile } from './member-file';
 
 /**
  * What a first start creates, in the order of its removal. The founders go first, so that a crash
  * in between leaves a directory that takes them again.
  */
 const CREATED = {
-  store: ['state', 'unproven.json', 'client-urls.json', 'wal', 'member.json'],
+  store: ['state', 'member-hints.json', 'wal', 'member.json'],
   raft: ['snapshot', 'wal'],
 };
-/** A start that has agreed with its peers on a log ID. */
-const AGREED = ['first-start.json', 'healing-id'];
 
 /**
  * Call this under the directory's lock, before the start writes. The result removes the member's
@@ -27,10 +27,12 @@ export function prepareUndo(held: HeldDirectory, kind: keyof typeof CREATED): ()
   const names = CREATED[kind];
   // macOS ignores the case, so a user's `Snapshot` would be removed too.
   const before = held.useSync((at) => readdirSync(at)).map((name) => name.toLowerCase());
-  if ([...names, ...AGREED].some((name) => before.includes(name))) return () => undefined;
+  if (names.some((name) => before.includes(name))) return () => undefined;
   return () => {
     if (held.loss() !== undefined) return;
     held.useSync((at) => {
+      // After a crash in between, the member must not seem to have lost its data.
+      if (hasHadLog(at)) updateMemberFile(at, { phase: 'new' });
       for (const name of names) {
         held.forget(name);
         rmSync(join(at, name), { recursive: true, force: true });

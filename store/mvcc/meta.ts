@@ -48,6 +48,7 @@ export const META_KEYS = {
   grants: metaKey('grants'),
   newGrants: metaKey('newGrants'),
   untimed: metaKey('untimed'),
+  walId: metaKey('walId'),
 } as const;
 
 /** The membership, as Raft's `ConfState` has it; the store only keeps it. */
@@ -198,6 +199,17 @@ export function putClusterId(writer: RecordWriter, sink: RecordSink, clusterId: 
 /** Checks and reads the cluster's id. */
 export function decodeClusterId(location: string, value: Uint8Array): string {
   return decodeBody(location, META_KEYS.clusterId, value, (body) => body.id());
+}
+
+/** Writes the ID of the WAL that a sole voter's state belongs to. */
+export function putWalId(writer: RecordWriter, sink: RecordSink, logId: string): void {
+  startMeta(writer, META_KEYS.walId);
+  writer.id(logId).putInto(sink);
+}
+
+/** Checks and reads `walId`. */
+export function decodeWalId(location: string, value: Uint8Array): string {
+  return decodeBody(location, META_KEYS.walId, value, (body) => body.id());
 }
 
 /** Writes `damaged`. */

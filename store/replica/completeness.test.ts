@@ -10,6 +10,7 @@ import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import type { ReplicaConfig } from './replica-options';
 import { openRemoteSnapshot, serveStatusOnly, withLogin } from '../wire';
 import { ClientConnection } from '../wire/client/client-connection';
+import { openIdentity } from './records/identity';
 
 const key = utf8('a/b');
 const nothing = (): void => undefined;
@@ -214,8 +215,8 @@ t.test('evidence of an auth enable that the cluster has lost does not block it',
   const { cluster, simulator, followers, run } = await started('stale');
   const [member] = followers;
   await cluster.stop(member);
-  const text = '{"clusterId":"00000000000000c1","index":9999}\n';
-  await run(member.disk.of(simulator.process('repair')).replaceFile('auth-seen.json', utf8(text)));
+  const identity = await run(openIdentity({ disk: member.disk.of(simulator.process('repair')) }));
+  await run(identity.update({ authSeen: { clusterId: '00000000000000c1', index: 9999 } }));
   await cluster.start(member);
   t.equal(member.replica!.gap, 'missedAuthentication');
   const read = cluster.client([member.address]).kv.get(key, { serializable: true });
@@ -318,7 +319,14 @@ t.test('a member without a state rejects all but status requests and pings', asy
   const address = 'empty:1';
   const network = cluster.network.of(process);
   await run(
-    network.listen(address, (link) => serveStatusOnly(link, process.clock, status, () => true)),
+    network.listen(address, (link) =>
+      serveStatusOnly(
+        link,
+        process.clock,
+        () => status,
+        () => true,
+      ),
+    ),
   );
   t.same(await servedAt({ address }), ['ping', 'status']);
 });
@@ -335,7 +343,7 @@ t.test('a stop waits until a slow disk has the note of a missed auth enable', as
     const disk = diskOf(process);
     const replaceFile = disk.replaceFile.bind(disk);
     disk.replaceFile = async (path, bytes) => {
-      if (path === 'auth-seen.json') await delay(process.clock, 10_000);
+      if (path === 'member.json') await delay(process.clock, 10_000);
       await replaceFile(path, bytes);
     };
     return disk;

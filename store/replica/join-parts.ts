@@ -1,7 +1,7 @@
 /** The parts of a replica, joined around its opened log and state. */
 import { nullLogger } from '../../base/ports/logger';
 import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId } from '../../raft';
-import { MemberPeers, peersOf, writePeerRuns } from '../../raft/service';
+import { MemberPeers, peersOf } from '../../raft/service';
 import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import { isMeantToVote } from '../member-id';
@@ -24,6 +24,7 @@ import { knownMembers } from './membership/known-members';
 import { MemberAdmission } from './membership/peer-admission';
 import { ReplicaMembership } from './membership/replica-membership';
 import type { Opened, Parts } from './parts';
+import { formerClustersOf } from './records/member-records';
 import { QUOTA_BYTES, type ReplicaOptions } from './replica-options';
 import { isSoleVoter } from './replica-state';
 import { figuresOf } from './replica-figures';
@@ -48,7 +49,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
   const { config, clock, random, logger = nullLogger } = options;
   const { memberId, quotaBytes = QUOTA_BYTES, historyKeptMs = HISTORY_KEPT_MS } = config;
   const { indexBytes, heapBytes } = config.memory ?? memoryBudget();
-  const { state, wal, clientUrls, keys, evidence, provisional } = opened;
+  const { state, wal, clientUrls, keys, evidence, provisional, records } = opened;
   const settings = config.raft ?? RAFT_DEFAULTS;
   const electionTimeoutMs = settings.electionTimeoutTicks * settings.tickMs;
   const { promise: failed, reject: fail } = Promise.withResolvers<never>();
@@ -102,7 +103,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     clock,
     logger,
   });
-  const remembered = opened.peerRuns;
+  const remembered = records.hints.value.peerRuns ?? [];
   const runs = new PeerRuns({ log: wal.log, clock, logger, remembered, onOldCopy: fail });
   const isKept = (peer: PeerRun): boolean => !isRemovedMember(peer.memberId as MemberId);
 
@@ -115,7 +116,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     clientUrls: options.clientUrls,
     onClientUrls: (id, urls, name) => clientUrls.announce(id, urls, name),
     announcedName: config.announcedName,
-    formerClusters: config.formerClusters,
+    formerClusters: formerClustersOf(records, config.clusterId),
     foundings,
     runs,
     keys,
@@ -286,7 +287,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     clusterCommitIndex: () => node.status().clusterCommitIndex,
     submit: (body) => assembled.submit(body),
     send: (data, to) => transport.sendApplication(data, to as MemberId | undefined),
-    onWhole: () => forgetStarts(options.disk),
+    onWhole: () => forgetStarts(records),
     fail,
   });
 
@@ -348,7 +349,10 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     applier,
     assembled,
     foundings,
-    savePeerRuns: () => writePeerRuns(options, runs.records().filter(isKept)),
+    notePeerRuns: () => {
+      const peerRuns = runs.records().filter(isKept);
+      if (peerRuns.length > 0) records.hints.note({ peerRuns });
+    },
     figures,
     server,
     clientMemory,

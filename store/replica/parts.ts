@@ -3,7 +3,6 @@ import type { Clock } from '../../base/ports/clock';
 import type { Network } from '../../base/ports/network';
 import type { PeerTransport, RaftNode, Wal } from '../../raft';
 import type { MemberPeers } from '../../raft/service';
-import type { PeerRun } from '../../raft/transport/peer-runs';
 import type { LogMarks } from '../founding';
 import type { Revision } from '../kv';
 import type { LoadMonitor } from '../load/load-monitor';
@@ -20,6 +19,7 @@ import type { AuthSpread } from './membership/auth-spread';
 import type { ClientMemory } from '../client-memory';
 import type { ClientUrls } from './membership/client-urls';
 import type { FoundingCheck } from './membership/founding-check';
+import type { MemberRecords } from './records/member-records';
 import type { RaisingProposer } from './recovery/provisional-revision';
 import type { ReplicaFigures } from './replica-figures';
 import type { ReplicaState } from './replica-state';
@@ -45,12 +45,11 @@ export interface Parts {
   readonly health: ProposerHealth;
   readonly link: LeaderLink;
   readonly memberPeers: MemberPeers;
-  readonly clientUrls: ClientUrls;
   readonly keys: MemberKeys | undefined;
-  readonly evidence: AuthEvidence;
   readonly foundings: FoundingCheck;
   /** Call it once the transport is closed. */
-  readonly savePeerRuns: () => Promise<void>;
+  readonly notePeerRuns: () => void;
+  readonly records: MemberRecords;
   readonly figures: () => ReplicaFigures;
   readonly jobs: MemberJobs;
   readonly raising: RaisingProposer | undefined;
@@ -68,7 +67,7 @@ export interface Opened {
   readonly rebuiltMs: number;
   /** The members' logs as they were at this one's first start, if it recorded them. */
   readonly agreedLogs: LogMarks;
-  readonly peerRuns: readonly PeerRun[];
+  readonly records: MemberRecords;
   /** The revision of a restored state that awaits its raise. */
   readonly provisional: Revision | undefined;
   readonly clientUrls: ClientUrls;

@@ -6,16 +6,12 @@ import type { FaultPoint } from '../../base/ports/fault-point';
 import type { Logger } from '../../base/ports/logger';
 import type { Network } from '../../base/ports/network';
 import type { Random } from '../../base/ports/random';
-import type {
-  PeerTransportOptions,
-  LogRetention,
-  RaftSettings,
-  SnapshotStreamSettings,
-} from '../../raft';
+import type { LogRetention, RaftSettings, SnapshotStreamSettings } from '../../raft';
 import type { EngineSet } from '../engine';
 import type { RequestLimits } from '../limits';
 import type { SlowThresholds } from '../load/request-log';
 import type { MemoryBudget } from '../memory-budget';
+import type { StateStore } from '../state';
 import type { StoreTuning } from '../tuning';
 import type { OriginOf } from '../wire';
 import type { LeaseJournal } from './leases/lease-journal';
@@ -38,8 +34,6 @@ export interface ReplicaConfig {
   readonly name: string;
   /** Member lists show this name instead. etcd's API adds a member before its name is known. */
   readonly announcedName?: string | undefined;
-  /** The clusters that this one replaced. Their members are told that they were removed (S62). */
-  readonly formerClusters?: PeerTransportOptions['formerClusters'];
   /** See `MemberFounding.token`. */
   readonly token?: string | undefined;
   /** Where peers reach it, and clients too unless it has `clientUrls`. */
@@ -155,8 +149,8 @@ export interface ReplicaOptions {
   readonly signal?: AbortSignal | undefined;
   /** Is told each step of the start that can take long. */
   readonly onStartStep?: (step: string) => void;
-  /** Rejects if a sole voter's state, in that directory, does not belong to this log. */
-  readonly checkLog?: (stateLocation: string, logId: string) => Promise<void>;
+  /** Rejects if a sole voter's state does not belong to this log. */
+  readonly checkLog?: (state: StateStore, logId: string) => Promise<void>;
   /** Steps of log, driver and state that tests interrupt. */
   readonly faults?: FaultPoint;
 }

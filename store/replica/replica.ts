@@ -7,7 +7,6 @@
  *   clients ─┘                └─ KvServer ── ReplicatedStore ──┘
  */
 import { delay } from '../../base/ports/clock';
-import type { Disk } from '../../base/ports/disk';
 import { nullLogger } from '../../base/ports/logger';
 import type { LinkHandler, Listener } from '../../base/ports/network';
 import {
@@ -17,7 +16,7 @@ import {
   type SnapshotMeta,
   type Wal,
 } from '../../raft';
-import { peersOf, readPeerRuns } from '../../raft/service';
+import { peersOf } from '../../raft/service';
 import { isRejection, requireNotRejected, saveRejection } from '../../raft/service/rejected-file';
 import { openOrHealWal } from '../../raft/wal/heal';
 import { storeError } from '../errors';
@@ -32,11 +31,11 @@ import { AuthEvidence } from './membership/auth-evidence';
 import { ClientUrls } from './membership/client-urls';
 import { forwardedMembership } from './membership/forwarded-membership';
 import { rejectOldCopy } from './membership/reject-old-copy';
-import { openFirstStart, type FirstStartFiles } from './first-start/first-start-files';
+import { firstStartOf } from './records/identity';
+import { noteLogOpened, openRecords, type MemberRecords } from './records/member-records';
 import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
-import { readProvisional } from './recovery/provisional-revision';
-import { lastRebuiltMs } from './recovery/rebuild-note';
+import { provisionalOf } from './recovery/provisional-revision';
 import type { ReplicaFigures } from './replica-figures';
 import type { ReplicaOptions } from './replica-options';
 import { isSoleVoter, type ReplicaState } from './replica-state';
@@ -58,11 +57,12 @@ export class Replica {
   readonly load: Parts['load'];
   /** The budget that the etcd API shares with the native protocol. */
   readonly clientMemory: Parts['clientMemory'];
+  /** What its directory keeps for the next start. */
+  readonly hints: MemberRecords['hints'];
   /** The address really bound. */
   readonly address: string;
   readonly #parts: Parts;
   readonly #listener: Listener;
-  readonly #disk: Disk;
   readonly #shortage: DiskShortage;
   readonly #mayServe: () => boolean;
   readonly #ended: Promise<void>;
@@ -74,33 +74,32 @@ export class Replica {
     const { config, credentials } = options;
     const opened: { parts?: Parts } = {};
     await requireNotRejected(options);
-    const { state, mayServe } = await openReplicaState(options, opened);
+    const records = await openRecords(options);
+    const { identity, hints } = records;
+    const { state, mayServe } = await openReplicaState({ ...options, records }, opened);
     let wal: Wal | undefined;
     try {
       options.onStartStep?.('reading the WAL');
-      const first = await openFirstStart(options.disk, config);
-      wal = await openLog(options, state, first);
+      wal = await openLog(options, state, records);
       await rejectOldCopy(options, wal);
       if (isSoleVoter(state.current, config.memberId)) {
-        await options.checkLog?.(state.current.location, wal.identity.logId);
+        await options.checkLog?.(state.current, wal.identity.logId);
       }
-      const agreedLogs = await first.onLogOpened(wal.identity.logId);
-      const rebuiltMs = await lastRebuiltMs(options.disk);
-      const clientUrls = await ClientUrls.open(options);
+      const agreedLogs = await noteLogOpened(records, config, wal.identity.logId);
       const peerIds = (): string[] =>
         peersOf(state.current.members(), config.peers).flatMap(({ id }) =>
           id === config.memberId ? [] : id,
         );
       const keys = credentials && new MemberKeys(credentials, wal.identity, peerIds);
-      const evidence = await AuthEvidence.open(options);
+      const evidence = new AuthEvidence(identity, config);
       const parts = joinParts(options, {
         state,
         wal,
-        rebuiltMs,
+        rebuiltMs: hints.value.rebuilt?.atMs ?? 0,
         agreedLogs,
-        peerRuns: await readPeerRuns(options),
-        provisional: await readProvisional(options.disk, state),
-        clientUrls,
+        records,
+        provisional: provisionalOf(identity.value, state),
+        clientUrls: new ClientUrls(options, hints),
         keys,
         evidence,
       });
@@ -144,7 +143,7 @@ export class Replica {
   ) {
     this.#parts = parts;
     this.#listener = listener;
-    this.#disk = options.disk;
+    this.hints = parts.records.hints;
     this.#shortage = shortage;
     this.#mayServe = mayServe;
     this.kv = parts.assembled.store;
@@ -272,7 +271,7 @@ export class Replica {
   }
 
   async #close(): Promise<void> {
-    const { node, state } = this.#parts;
+    const { node, state, records } = this.#parts;
     this.#parts.assembled.scheduler.stop();
     await this.#handOver();
     await this.#drain();
@@ -281,11 +280,11 @@ export class Replica {
     this.#shortage.stop();
     await node.close();
     await this.#listener.close();
-    await this.#parts.clientUrls.saved();
-    await this.#parts.evidence.saved();
-    await this.#parts.savePeerRuns();
+    this.#parts.notePeerRuns();
+    await records.identity.settled();
+    await records.hints.settled();
     await this.#shortage.close(state);
-    await forgetStarts(this.#disk);
+    await forgetStarts(records);
   }
 
   /** Sends clients to other replicas, and serves their remaining requests. */
@@ -337,10 +336,12 @@ function stopServing(parts: Parts): void {
 async function openLog(
   options: ReplicaOptions,
   state: ReplicaState,
-  { isHealing, newLogId }: FirstStartFiles,
+  { identity }: MemberRecords,
 ): Promise<Wal> {
   const { config, clock, random, disk, logger = nullLogger, faults } = options;
   const { clusterId, memberId, walSegmentBytes, walBatchEntriesMax, isLogCreationAllowed } = config;
+  const first = firstStartOf(identity.value, config);
+  const isHealing = config.isJoining === true && first?.isHealing === true;
   const installedSnapshot = state.installedSnapshot();
   const log = {
     disk,
@@ -355,7 +356,7 @@ async function openLog(
   await createDeferredLog(log, applied);
   const walOptions = {
     ...log,
-    newLogId,
+    newLogId: first?.unusedLogId,
     durableAppliedIndex: state.current.durableAppliedIndex() as Index,
     // A short program ends before the node trims what is retained.
     isRetaining: config.smallWal === undefined || config.retention?.retainedBytes !== 0,

@@ -15,6 +15,7 @@ export {
   type KvClient,
   type KvClientOptions,
 } from './client/kv-client';
+export { EndpointLine } from './client/endpoint-line';
 export { askEndpoint, askMembers, askTicket, type EndpointStatus } from './client/endpoint-status';
 export { KvServer, type LeaderHealth } from './server/kv-server';
 export { ANY_ORIGIN, sharedTlsOrigin, type LinkOrigin, type OriginOf } from './server/link-origin';

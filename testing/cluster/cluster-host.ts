@@ -45,6 +45,7 @@ export class ClusterHost {
   readonly #clock = new RealClock();
   readonly #ui = new LazyUi();
   #cluster: FaultyCluster | undefined;
+  #preparing: Promise<FaultyCluster> | undefined;
   #info: ClusterInfo | undefined;
 
   async start(optionsJson: string): Promise<ClusterInfo> {
@@ -112,6 +113,8 @@ export class ClusterHost {
   async stop(): Promise<void> {
     try {
       await this.#ui.close();
+      // A start that is aborted may not have its cluster yet.
+      await Promise.allSettled([this.#preparing]);
       await this.#cluster?.close();
     } finally {
       await this.#guard.release();
@@ -119,7 +122,8 @@ export class ClusterHost {
   }
 
   async #launch(settings: Settings): ReturnType<FaultyCluster['start']> {
-    this.#cluster = await FaultyCluster.prepare(settings, this.#guard);
+    this.#preparing = FaultyCluster.prepare(settings, this.#guard);
+    this.#cluster = await this.#preparing;
     return this.#cluster.start();
   }
 

@@ -1,5 +1,5 @@
 /** The options of `startCluster`. */
-import { checkFields, oneOf, STRING } from '../../base/arguments/check-fields';
+import { checkFields, oneOf, SIGNAL, STRING } from '../../base/arguments/check-fields';
 import {
   offeredBy,
   rulesOf,
@@ -18,6 +18,8 @@ export interface ClusterOptions
   readonly apiservers?: number;
   /** Kept after `stop()`, and reused if it holds a cluster. A temporary folder by default. */
   readonly dataDir?: string;
+  /** Ends the wait for the start, as `AbortSignal.timeout` does. It has no effect afterwards. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const API_SERVERS_MAX = 16;
@@ -32,6 +34,7 @@ export function checkClusterOptions(given: ClusterOptions): ClusterOptions {
         Number.isInteger(value) && Number(value) >= 1 && Number(value) <= API_SERVERS_MAX,
     },
     dataDir: STRING,
+    signal: SIGNAL,
     ...rulesOf(offeredBy(API_SETTINGS, 'cluster')),
     ...API_OPTION_RULES,
   });

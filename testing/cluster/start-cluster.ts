@@ -2,6 +2,7 @@
 import { ControlClient } from '../../admin/api/client';
 import { checkFields, DURATION, rejectExtra } from '../../base/arguments/check-fields';
 import { assert } from '../../base/assert';
+import { abortable } from '../../base/async/abortable';
 import { ApiClients } from '../client/api-access';
 import { controlApi } from '../control/control-api';
 import { checkUser } from '../options';
@@ -18,13 +19,14 @@ type Thread = KitThread<ClusterHost>;
  * rejects, no process, thread or temporary file is left.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  const checked = checkClusterOptions(options);
+  const { signal, ...checked } = checkClusterOptions(options);
   if (process.platform === 'win32') {
     throw new Error('startCluster needs Linux or macOS. On Windows, use startKeelson.');
   }
+  signal?.throwIfAborted();
   const thread: Thread = new KitThread('kit-cluster');
   try {
-    return handleOf(thread, await thread.call('start', JSON.stringify(checked)));
+    return handleOf(thread, await abortable(thread.call('start', JSON.stringify(checked)), signal));
   } catch (error) {
     await stopThread(thread);
     throw error;

@@ -1,14 +1,21 @@
 /** The steps of a dial between its TCP connect and its HTTP request. */
 import type { ClientRequest } from 'node:http';
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 
-/** Aborts a dial whose TCP connect times out, since TCP retries slowly after a partition. */
+/**
+ * Aborts a dial whose TCP connect times out, since TCP retries slowly after a partition. The time
+ * begins after the lookup of a host name, which takes 5 s if the first name server is down.
+ */
 export function endUnlessConnected(request: ClientRequest, timeoutMs: number): void {
   request.once('socket', (socket) => {
-    const timer = setTimeout(() => {
+    let timer: NodeJS.Timeout | undefined;
+    const end = (): void => {
       const isConnecting = socket.connecting;
       if (isConnecting) request.destroy(new Error(`connection timed out after ${timeoutMs} ms`));
-    }, timeoutMs);
+    };
+    const begin = (): void => void (timer = setTimeout(end, timeoutMs));
+    if (isIP(request.host) === 0) socket.once('lookup', begin);
+    else begin();
     socket.once('connect', () => clearTimeout(timer));
     socket.once('close', () => clearTimeout(timer));
   });

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { seal } from '../../../base/encoding/sealed-json';
 import { runToEnd } from '../../../base/node/process/child-process';
 import { builtPath } from '../../../base/node/package-info';
 import { reserveAddress } from '../../../base/test-support/free-ports';
@@ -72,11 +73,9 @@ t.test('a twin behind the advertised URLs gets no request and no password', asyn
   t.match(await keelson('status', flags[0]!), { stdout: /it is another store/ });
 
   // A member that has recorded no mark can only be found by its cluster ID.
-  const path = join(root, 'own/keelson/peer-access.json');
-  writeFileSync(
-    path,
-    JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), logMark: undefined }),
-  );
+  const path = join(root, 'own/keelson/member-hints.json');
+  const { access } = JSON.parse(readFileSync(path, 'utf8'));
+  writeFileSync(path, seal({ access: { ...access, logMark: undefined } }));
   t.equal((await keelson('kv', 'get', 'key', ...flags)).stdout, 'of the twin\n');
   t.match(sent(), 'the-password', 'the tap would have shown it');
 });

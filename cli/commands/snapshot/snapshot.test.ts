@@ -205,7 +205,10 @@ t.test(
         initialCluster: 'a=http://127.0.0.1:1,b=http://127.0.0.1:2',
         bumpRevision,
       });
-    const isMarked = () => existsSync(join(root, `data ${restores}/keelson/provisional-revision`));
+    const isMarked = () =>
+      readFileSync(join(root, `data ${restores}/keelson/member.json`)).includes(
+        'provisionalRevision',
+      );
     const a = await member('a', 1);
     t.match(a, { revision: 52, isProvisional: true });
     t.ok(isMarked());

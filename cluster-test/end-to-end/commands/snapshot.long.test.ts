@@ -10,6 +10,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { seal, unseal } from '../../../base/encoding/sealed-json';
 import { builtPath } from '../../../base/node/package-info';
 import { SeededRandom } from '../../../base/ports/random';
 import type { SnapshotSummary } from '../../../backup/save/snapshot';
@@ -128,7 +129,8 @@ t.test('snapshot salvage saves a corrupt single member, and says what it lacks',
 
   rmSync(join(member, 'wal'), { recursive: true });
   t.match(await salvage(file, '--force'), { exitCode: 2 }, 'authentication was never on');
-  writeFileSync(join(member, 'auth-seen.json'), '');
+  const authSeen = { clusterId: '', index: 1 };
+  writeFileSync(memberFile, seal({ ...(unseal(identity) as object), authSeen }));
   t.match(await salvage(file, '--force'), { exitCode: 1, stderr: /--allow-auth-off/ });
   const partial = await salvage(file, '--force', '--allow-auth-off', '-o', 'json');
   t.equal(partial.exitCode, 2);

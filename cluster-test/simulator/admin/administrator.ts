@@ -2,6 +2,7 @@
  * An administrator who makes mistakes with disks, machines and addresses. After each, the status
  * is checked. Most are then repaired, and the others remain for the next mistake.
  */
+import { damageFile } from './damaged-files';
 import { Machine } from './machine';
 import { restoreOldCopies } from './old-copies';
 import { areAllVoters, repair, replaceByHand } from './repair';
@@ -55,6 +56,10 @@ export class Administrator {
     if (site.chance(0.3)) {
       await this.#repair();
       await restoreBackup(site, this.#seats);
+    }
+    if (site.chance(0.5)) {
+      await this.#repair();
+      await damageFile(site, this.#seats);
     }
     const startMs = site.simulator.nowMs;
     await this.#repair();

@@ -76,6 +76,8 @@ export async function readForever(site: Site): Promise<never> {
 export async function auditVolumes(site: Site): Promise<void> {
   for (const volume of site.volumes) {
     if (volume.keys.size + volume.acknowledged.length === 0) continue;
+    // Alone, it would lack the peers that a damaged WAL needs.
+    if (volume.damagedFile !== undefined) continue;
     if ((await openAlone(site, volume, (replica) => checkKeys(site, volume, replica))) === false) {
       site.complaints.add('a volume keeps its data', { volume: volume.name, isReadable: false });
     }

@@ -4,6 +4,7 @@ import type { Network } from '../../../base/ports/network';
 import type { SimProcess } from '../../../base/test-support/simulator';
 import type { MemberAddress } from '../../../store/membership';
 import { checkChange, checkDismissal, observe, observeLink } from './checks';
+import { explainsExit } from './damaged-files';
 import { MemberProcess } from './member-process';
 import type { ClusterSettings } from './plan';
 import type { Backup, MachineView, ProcessView, Site } from './site';
@@ -133,6 +134,9 @@ export class Machine implements MachineView {
       site.spawn(checkDismissal(site, volume));
     } else if (site.hasTwoHistories && String(error).includes('have different histories')) {
       site.count('stoppedAtOtherHistory', name);
+    } else if (explainsExit(volume.damagedFile, error)) {
+      site.count('stoppedAtDamage', name);
+      volume.isDismissed = true;
     } else if (hasCode(error, 'DIRECTORY_LOST')) {
       site.count(running.replica ? 'diskUnderMember' : 'diskDuringFirstStart', name);
     } else if (hasCode(error, 'RAFT_DIRECTORY_UNUSABLE') && !volume.hasData) {

@@ -1,8 +1,8 @@
 /**
  * One life of a member, in the order of `keelson etcd`. The first start, the replica and the
- * promotion are the product's. `member.json` and the held directory, which need real files, are
- * modelled: the process keeps the volume that it has locked, and stops once its path leads
- * elsewhere.
+ * promotion are the product's. The IDs in `member.json` and the held directory, which need real
+ * files, are modelled: the process keeps the volume that it has locked, and stops once its path
+ * leads elsewhere.
  */
 import { assert } from '../../../base/assert';
 import { KeelsonError } from '../../../base/error';
@@ -10,7 +10,7 @@ import { delay } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { SimProcess } from '../../../base/test-support/simulator';
 import { RAFT_DEFAULTS } from '../../../raft';
-import { redialMsOf } from '../../../raft/service';
+import { redialMsOf } from '../../../raft/identity';
 import { enterService } from '../../../store/replica/membership/promotion';
 import { firstStart, Replica } from '../../../store/replica';
 import type { ReplicaOptions } from '../../../store/replica/replica-options';

@@ -7,7 +7,7 @@ import type { MemberInfo } from '../../../store/membership';
 import type { ReplicaConfig } from '../../../store/replica';
 import type { ClusterSettings } from './plan';
 
-/** Stands for `member.json`. */
+/** What `keelson etcd` takes from `member.json`. */
 export type Identity = Pick<ReplicaConfig, 'clusterId' | 'memberId' | 'name' | 'address'> &
   Pick<ReplicaConfig, 'peers' | 'isJoining' | 'token' | 'walSegmentBytes'>;
 
@@ -22,8 +22,9 @@ export class Volume {
   identity: Identity | undefined;
   /** Whether it has `wal/` or `state/`. */
   hasData = false;
-  /** Stands for the file `removed`. */
+  /** The member was removed, or has stopped for a damaged file and is to be replaced. */
   isDismissed = false;
+  damagedFile: string | undefined;
   /** Stands for `keelson-settings.json`. */
   backupChoice: BackupChoice = {};
   /** How often a process has begun to take backups of it. */

@@ -3,7 +3,7 @@ import { assert } from '../../../base/assert';
 import { hasCode } from '../../../base/error';
 import { CommandError } from '../../../base/failure';
 import { RAFT_DEFAULTS, type RaftSettings } from '../../../raft';
-import { redialMsOf } from '../../../raft/service';
+import { redialMsOf } from '../../../raft/identity';
 import { tokenDigest, type FirstIdentity } from '../../../store/replica';
 import { ETCD_STEPS } from '../../../setup/data-dir/lost-data';
 import {
@@ -66,7 +66,7 @@ export function firstStartOf(
 ): FirstStart {
   const { selfHeal, isForced, backupDir, initialAdvertisePeerUrls: ownAddress } = bootstrap;
   const store: WaitingServer['store'] = (identity, at) =>
-    writeMemberFile(at, { ...memberFileOf(listed, identity), isNew: true, wasForced: isForced });
+    writeMemberFile(at, { ...memberFileOf(listed, identity), phase: 'new', wasForced: isForced });
   return async (ask, held) => {
     const options = emptyMemberOf(listed, bootstrap, held.useSync(readMemberFile));
     // A founder may wait for a peer until one of them has a corrected certificate.

@@ -1,11 +1,10 @@
 import fs from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import t from 'tap';
 import { nullLogger } from '../../../base/ports/logger';
 import { storeError } from '../../../store';
-import { readMemberFile } from '../../../setup/data-dir/member-file';
 import { historyOf } from '../../../setup/settings/history';
-import { formerClustersOf, recordDismissal } from '../../../setup/data-dir/etcd/dismissal';
+import { recordDismissal, rejectDismissed } from '../../../setup/data-dir/etcd/dismissal';
 import { etcdIdentityOf, type BootstrapFlags } from '../../../setup/data-dir/etcd/identity';
 
 const A = 'https://10.0.0.1:2380';
@@ -64,21 +63,22 @@ t.test('history is kept by time, by revisions or forever, as etcd reads the sett
   t.end();
 });
 
-t.test('on a full disk, a replaced cluster is remembered, and recorded later', (t) => {
-  const identity = { clusterId: 'new', memberId: '1', name: 'a', members: [] };
-  const directory = t.testdir({ 'member.json': JSON.stringify(identity) });
+t.test('a dismissal prevents further starts, also that of 0.10.0', (t) => {
+  const root = t.testdir({ new: {}, old: { removed: '' }, copy: { rejected: 'An old copy.' } });
   const logger = { ...nullLogger };
   const warnings = t.capture(logger, 'warn');
-  const former = formerClustersOf(directory, identity, logger)!;
+  const dismiss = () =>
+    recordDismissal(join(root, 'new'), storeError('STORE_MEMBER_REMOVED', 'removed'), logger);
   const fullDisk = t.capture(fs, 'renameSync', () => {
     throw Object.assign(new Error('no space'), { code: 'ENOSPC', errno: -28, syscall: 'rename' });
   });
-  former.learn(['old']);
-  recordDismissal(directory, storeError('STORE_MEMBER_REMOVED', 'removed'), logger);
+  dismiss();
   fullDisk.restore();
-  t.equal(warnings().length, 2);
-  t.strictSame(former.ids(), ['old']);
-  former.learn(['old']);
-  t.has(readMemberFile(directory), { formerClusterIds: ['old'] });
+  t.equal(warnings().length, 1, 'a full disk is only logged');
+  dismiss();
+  const removed = (file: string) => ({ code: 'STORE_MEMBER_REMOVED', message: file });
+  t.throws(() => rejectDismissed(join(root, 'new')), removed('new/rejected'));
+  t.throws(() => rejectDismissed(join(root, 'old')), removed('old/removed'));
+  t.doesNotThrow(() => rejectDismissed(join(root, 'copy')), 'another verdict has its own error');
   t.end();
 });

@@ -24,6 +24,7 @@ import { knownMember, writeMember } from '../../../backup/restore/restore';
 import { buildDirectory } from '../../../setup/data-dir/build-directory';
 import { dataPaths, readClusterFile, unusedPath } from '../../../setup/data-dir/data-directory';
 import {
+  hasMemberFile,
   lineageOf,
   requireMemberFile,
   writeMemberFile,
@@ -105,7 +106,7 @@ function moveIn(parent: HeldDirectory, from: string, to: string): void {
 }
 
 function moveIntoPlace(parent: HeldDirectory, directory: string, { logger }: ServiceContext): void {
-  if (!existsSync(join(directory, 'member.json'))) moveIn(parent, nextPath(directory), directory);
+  if (!hasMemberFile(directory)) moveIn(parent, nextPath(directory), directory);
   const keptAt = unusedPath(`${directory}.before-recovery`);
   moveIn(parent, replacedPath(directory), keptAt);
   logger.warn('forced a new cluster; remove --force-new-cluster, then add members', { keptAt });
@@ -140,7 +141,7 @@ async function adoptIn(
   const replicas = cluster.members.map(({ name }) => paths.member(name)).filter(existsSync);
   const [source] = replicas;
   if (source === undefined || (await Promise.all(replicas.map(hasRun))).includes(true)) return;
-  if (!existsSync(join(directory, 'member.json'))) {
+  if (!hasMemberFile(directory)) {
     if (flags.isExisting) {
       throw new CommandError(
         `${dataDir} holds a restore, which cannot join an existing cluster. To join, move it aside. To ` +

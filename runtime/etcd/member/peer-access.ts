@@ -1,12 +1,12 @@
 /**
- * `peer-access.json` in a member's directory: how that member dials its peers. With it, `keelson
- * status` reaches all members from the data directory alone, whatever their client ports demand.
+ * How a member dials its peers, which is among its hints. With that, `keelson status` reaches all
+ * members from the data directory alone, whatever their client ports demand.
  */
-import { existsSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { assert } from '../../../base/assert';
 import { CommandError } from '../../../base/failure';
 import { nullLogger } from '../../../base/ports/logger';
+import { HINTS } from '../../../raft/identity/hints';
 import type { MemberAddress } from '../../../store/membership';
 import {
   createKvClient,
@@ -17,13 +17,12 @@ import {
 import { mostRecent } from '../../../setup/connect/current-members';
 import { namedStatus } from '../../../setup/connect/named-status';
 import { ownStoreCheck } from '../../../setup/connect/own-store';
-import { writePrivateFile } from '../../../setup/data-dir/data-directory';
+import { readRecordIn } from '../../../setup/data-dir/member-file';
 import { loadOnce } from '../../../setup/pki/certificate-reloader';
 import type { ClientPorts, PeerPorts } from '../../replica/ports';
 import { SeparatePorts } from '../../replica/separate-ports';
 import type { ServiceContext } from '../../service';
 
-const FILE = 'peer-access.json';
 const PATH_KEYS = ['cert', 'key', 'ca', 'crl'];
 
 export interface PeerAccess {
@@ -37,8 +36,8 @@ export interface PeerAccess {
   readonly members: readonly MemberAddress[];
 }
 
-/** Writes the file, which holds the paths of certificates and keys, not their content. */
-export function writePeerAccess(directory: string, access: PeerAccess): void {
+/** What is stored. It has the absolute paths of certificates and keys, not their content. */
+export function storedAccess(access: PeerAccess): object {
   const members = access.members.map(({ memberId, name, address }) => ({
     memberId,
     name,
@@ -46,10 +45,7 @@ export function writePeerAccess(directory: string, access: PeerAccess): void {
   }));
   const absolute = (key: string, value: unknown): unknown =>
     PATH_KEYS.includes(key) && typeof value === 'string' ? resolve(value) : value;
-  writePrivateFile(
-    join(directory, FILE),
-    `${JSON.stringify({ ...access, members }, absolute, 2)}\n`,
-  );
+  return JSON.parse(JSON.stringify({ ...access, members }, absolute)) as object;
 }
 
 /** The status of each member of the cluster that the member in `directory` belongs to. */
@@ -95,15 +91,12 @@ export async function askPeers(
   return { responses: found.map((it) => it.response), members: found.map((it) => it.member) };
 }
 
-/** Throws a `CommandError` if the file is missing or unreadable. */
+/** Throws a `CommandError` if the hints lack it. */
 export function readPeerAccess(directory: string): PeerAccess {
-  const path = join(directory, FILE);
-  try {
-    return JSON.parse(readFileSync(path, 'utf8')) as PeerAccess;
-  } catch (error) {
-    const problem = existsSync(path)
-      ? `Cannot read ${path}: ${(error as Error).message}`
-      : `The member in ${directory} has not run with this release of keelson yet`;
-    throw new CommandError(`${problem}. Pass its client URLs with --endpoints.`);
-  }
+  const { access } = readRecordIn(directory, HINTS);
+  if (access !== undefined) return access as PeerAccess;
+  throw new CommandError(
+    `The member in ${directory} has not recorded its URLs, which it does at each start. Pass its ` +
+      'client URLs with --endpoints.',
+  );
 }

@@ -1,10 +1,13 @@
 /** What a peer port without certificates still keeps out. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createConnection, createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
+import { seal } from '../../../base/encoding/sealed-json';
 import { RealClock, realCredentials, systemRandom, WsNetwork } from '../../../base/node';
 import { relayAsStranger } from '../../../base/node/network/same-user/test-support';
 import { nullLogger } from '../../../base/ports/logger';
@@ -12,7 +15,7 @@ import { pollUntil } from '../../../base/test-support/wait';
 import { createKvClient, withLogin } from '../../../store/wire';
 import type { ClientPorts } from '../../replica/ports';
 import { newAuthority, planMembers, startMember } from '../../replica/test-support/real-members';
-import { askPeers, writePeerAccess } from './peer-access';
+import { askPeers, storedAccess } from './peer-access';
 import { enableAuthentication } from './root-password';
 
 const root = t.testdir();
@@ -111,7 +114,12 @@ t.test("root's keelson status reaches the member of another user", { skip }, asy
   const address = await relayAsStranger(t, `:${(asRoot.address() as AddressInfo).port}`);
   const memberId = 'aa'.padStart(16, '0');
   const peer = { listenUrls: [`http://${address}`] };
-  writePeerAccess(root, { peer, memberId, members: [{ memberId, name: 'service', address }] });
+  const access = storedAccess({
+    peer,
+    memberId,
+    members: [{ memberId, name: 'service', address }],
+  });
+  writeFileSync(join(root, 'member-hints.json'), seal({ access }));
   const { responses } = await askPeers(root, { clock: new RealClock(), ...systemRandom() });
   t.match(responses, [{ reachable: true }]);
 });

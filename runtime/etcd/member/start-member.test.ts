@@ -93,7 +93,7 @@ function startUnasked(t: Test, urls: string[], index: number) {
   const { clusterId, memberId, name, members } = etcdIdentityOf(flags);
   mkdirSync(join(dataDir, 'keelson/wal'), { recursive: true });
   writeFileSync(join(dataDir, 'keelson/wal/not-empty'), '');
-  writeMemberFile(join(dataDir, 'keelson'), { clusterId, memberId, name, members, isNew: true });
+  writeMemberFile(join(dataDir, 'keelson'), { clusterId, memberId, name, members, phase: 'new' });
   return start(t, urls, index);
 }
 

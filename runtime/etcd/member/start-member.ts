@@ -25,7 +25,6 @@ import {
 import type { RunningService, ServiceContext } from '../../service';
 import { prepareCertificates, prepareCertificateUndo } from './certificates';
 import {
-  formerClustersOf,
   recordDismissal,
   rejectDismissed,
   tryToRecord,
@@ -33,7 +32,7 @@ import {
 import { shownToken } from './empty-start';
 import { establishIdentity, type Bootstrap, type IdentitySource } from './establish-identity';
 import { DEFAULT_NAME, etcdPaths } from '../../../setup/data-dir/etcd/identity';
-import { writePeerAccess, type PeerAccess } from './peer-access';
+import { storedAccess, type PeerAccess } from './peer-access';
 import { enterService } from '../../../store/replica/membership/promotion';
 import { hasNotice, retireEtcd, warnIfWiped } from '../../../setup/data-dir/etcd/retire-etcd';
 import { enableAuthentication, withRootPassword } from './root-password';
@@ -95,9 +94,13 @@ function takeOver(
   }
   if (identity.hasNotice === true) warnIfWiped(dataDir, context.logger);
   retireEtcd(dataDir, context.logger);
-  const formerClusters = formerClustersOf(memberDir, identity, context.logger);
+  if (identity.hasNotice !== true && hasNotice(dataDir)) {
+    tryToRecord('the takeover of the data directory', context.logger, () =>
+      updateMemberFile(memberDir, { hasNotice: true }),
+    );
+  }
   const token = shownToken(bootstrap, identity);
-  const tuning = { ...options.tuning, formerClusters, token, announcedName: bootstrap.name };
+  const tuning = { ...options.tuning, token, announcedName: bootstrap.name };
   const ports = { ...options.ports, peer: peerPortsOf(options.ports, identity) };
   const settings = withRootPassword({ ...options, ports, tuning, join }, rootPassword);
   return { ...settings, clusterId, name, members, dataDir, memberDir, profile: 'default' };
@@ -115,22 +118,16 @@ async function serve(
   context: ServiceContext,
 ): Promise<RunningService> {
   const { ports, tuning, rootPassword } = given;
-  const { dataDir, directory: memberDir } = etcdPaths(given.bootstrap);
+  const { directory: memberDir } = etcdPaths(given.bootstrap);
   const identity = atOwnPath(memberDir, requireMemberFile);
   const { clusterId, members = [] } = identity;
-  if (identity.hasNotice !== true && hasNotice(dataDir)) {
-    tryToRecord('the takeover of the data directory', context.logger, () =>
-      updateMemberFile(memberDir, { hasNotice: true }),
-    );
-  }
   given.backups.remember((line) => context.logger.warn(line));
   context.logger.info(given.backups.summary);
   // This handler precedes the caller's, which ends the process.
   service.ended?.catch((error: unknown) => recordDismissal(memberDir, error, context.logger));
   const peer = peerPortsOf(ports, identity);
   const client = { ...ports.client, advertiseUrls: service.clientUrls };
-  const recordAccess = (): Promise<void> =>
-    recordPeerAccess(memberDir, replica, { peer, client, members }, context);
+  const recordAccess = (): Promise<void> => recordPeerAccess(replica, { peer, client, members });
   await recordAccess();
   const stop = new AbortController();
   const credentials = realCredentials(tuning.login?.bcryptCost);
@@ -172,17 +169,16 @@ async function prepareMember(
   return establishIdentity(settings, ports, context);
 }
 
-/** Writes `peer-access.json`. The given members count until the replica knows any. */
+/** The given members count until the replica knows any. */
 async function recordPeerAccess(
-  directory: string,
-  { membership, logMarks }: RunningReplica['replica'],
+  { membership, logMarks, hints }: RunningReplica['replica'],
   given: Omit<PeerAccess, 'memberId'>,
-  { logger }: ServiceContext,
 ): Promise<void> {
   const { memberId, members } = await membership.memberList();
   const logMark = markIn(logMarks, memberId);
   const access = { ...given, memberId, logMark, ...(members.length > 0 && { members }) };
-  tryToRecord('how to reach the peers', logger, () => writePeerAccess(directory, access));
+  hints.note({ access: storedAccess(access) });
+  await hints.settled();
 }
 
 /** Call this once the member serves: an earlier backup could lack the root password. */

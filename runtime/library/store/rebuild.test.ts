@@ -8,7 +8,7 @@ import { readKnownPeers } from '../../../setup/data-dir/known-peers';
 import { openStore } from '../../store-entry';
 import { freeMembers, memberOptions } from './test-support';
 
-t.test('it rebuilds from a member that only peers.json lists, unless it is aborted', async (t) => {
+t.test('it rebuilds from a member that only its hints list, unless it is aborted', async (t) => {
   const root = t.testdir();
   const members = await freeMembers('a', 'b');
   const a = { ...memberOptions(root, 'a', { a: members['a']! }), profile: 'up' } as const;

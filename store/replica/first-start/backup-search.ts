@@ -1,6 +1,6 @@
 /** Looks for backups in the background, so that a hung disk delays only a founding. */
 import { describeThrown } from '../../../base/thrown';
-import type { Backups } from './settings';
+import type { Backups } from '../../../raft/identity';
 
 /** Repeats a search, one at a time. */
 export class BackupSearch {

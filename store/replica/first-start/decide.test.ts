@@ -1,13 +1,18 @@
 /** Each decision of a first start, on both sides of its boundary (S68). */
 import t from 'tap';
+import {
+  decide,
+  LastingFacts,
+  type EmptyMember,
+  type PeerReport,
+  type RunningPeer,
+  type View,
+} from '../../../raft/identity';
+import { founderIdOf } from '../../../raft/identity/founder-id';
 import type { MemberFounding } from '../../founding';
 import type { MemberStatus } from '../../member-status';
-import { founderIdOf } from '../membership/founder-id';
 import type { MemberAddress, MemberInfo } from '../../membership';
-import { decide } from './decide';
-import { LastingFacts } from './lasting-facts';
 import { decideReplacement } from './replacement';
-import type { EmptyMember, PeerReport, RunningPeer, View } from './settings';
 
 const member = (name: string): MemberAddress => ({ memberId: name, name, address: `${name}:1` });
 const A = member('a');
@@ -53,7 +58,7 @@ function running(
   const flags = { logId: '1', matchIndex: undefined, isSnapshotting: false, isActive: false };
   const infos = members.map((each): MemberInfo => ({ role: 'voter', ...flags, ...each }));
   const { memberId, leaderId, term } = status;
-  return { listed, status, list: { memberId, leaderId, term, lastIndex: 5, members: infos } };
+  return { listed, status, list: { memberId, leaderId, term, members: infos } };
 }
 
 const current = (peer: RunningPeer): RunningPeer => ({ ...peer, isCurrent: true });

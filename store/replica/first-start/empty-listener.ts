@@ -1,11 +1,11 @@
 /** What a member without data shows at its address, until it has an identity. */
 import type { Listener } from '../../../base/ports/network';
+import { ownEntry, type EmptyMember } from '../../../raft/identity';
 import type { MemberFounding } from '../../founding';
 import type { MemberStatus } from '../../member-status';
 import { newMemberId } from '../../member-id';
 import { serveStatusOnly } from '../../wire';
 import type { ReplicaOptions } from '../replica-options';
-import { ownEntry, type EmptyMember } from './settings';
 
 type Edges = Pick<ReplicaOptions, 'network' | 'clock' | 'random' | 'originOf'>;
 
@@ -15,7 +15,6 @@ export class EmptyListener {
   readonly processId: string;
   /** The source of the last Raft link. Only a member with data opens one. */
   dialledFrom: string | undefined;
-  /** A connection shows what this was when it opened. */
   founding: MemberFounding = { logs: [], conflicts: [] };
   /** What it waits for, which the error of a client's call repeats. */
   reason = 'it has yet to hear its peers';
@@ -33,7 +32,13 @@ export class EmptyListener {
     return network.listen(ownEntry(this.#own).address, (link, protocol) => {
       if (originOf?.(link).mayBePeer === false) return undefined;
       if (protocol === 'kv')
-        return serveStatusOnly(link, clock, this.#status(), () => true, this.reason);
+        return serveStatusOnly(
+          link,
+          clock,
+          () => this.#status(),
+          () => true,
+          this.reason,
+        );
       this.dialledFrom = link.remoteAddress;
       return undefined;
     });

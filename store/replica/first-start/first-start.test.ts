@@ -6,7 +6,7 @@ import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { isMeantToVote, newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { firstStart, type FirstStartOptions, type FirstStartPorts } from './first-start';
-import { readFirstStart } from './first-start-files';
+import { openIdentity } from '../records/identity';
 
 const WAIT_MS = 20_000;
 
@@ -33,6 +33,7 @@ async function outcomes(
     mountAt,
     findBackup,
     onWait,
+    waitMs = WAIT_MS,
     ...changes
   }: Partial<FirstStartOptions> & {
     address?: string;
@@ -42,6 +43,7 @@ async function outcomes(
     /** Only the first member has a backup directory. */
     findBackup?: FirstStartPorts['findBackup'];
     onWait?: FirstStartPorts['onWait'];
+    waitMs?: number;
   } = {},
 ) {
   const results = members.map(() => 'waits');
@@ -90,7 +92,7 @@ async function outcomes(
     );
     return process;
   });
-  await simulator.runFor(WAIT_MS);
+  await simulator.runFor(waitMs);
   for (const process of processes) process.kill();
   return results;
 }
@@ -105,6 +107,17 @@ t.test('a cluster is founded only if every member responds (S68)', async (t) => 
   const clusterId = '00000000000000c2';
   t.strictSame(await outcomes(cluster, members.slice(1), { clusterId }), ['waits', 'waits']);
   t.strictSame(await outcomes(cluster, members.slice(1)), ['founder', 'founder']);
+});
+
+t.test('no connection is too slow for a founding', async (t) => {
+  for (const intent of ['found', 'heal'] as const) {
+    for (const ms of [800, 3_000, 20_000]) {
+      const cluster = new SimReplicas('slow', 3);
+      Object.assign(cluster.network.conditions, { delayMinMs: ms, delayMaxMs: ms });
+      const all = await outcomes(cluster, cluster.members, { intent, waitMs: 200 * ms });
+      t.strictSame(all, ['founder', 'founder', 'founder'], `${intent}, ${ms} ms each way`);
+    }
+  }
 });
 
 t.test('without self-healing, emptied members wait for the third, and then stop', async (t) => {
@@ -291,8 +304,8 @@ t.test('two directories of one founder never both serve (S68)', async (t) => {
 
   cluster.kill(b);
   const files = b.disk.of(cluster.simulator.process('operator'));
-  const stored = readFirstStart(files, { ...b, clusterId: '00000000000000c1' });
-  const record = await cluster.simulator.runUntilSettled(stored);
+  const stored = await cluster.simulator.runUntilSettled(openIdentity({ disk: files }));
+  const record = stored.value.firstStart;
   t.strictSame([record?.logs.length, record?.unusedLogId], [3, undefined]);
   await cluster.simulator.runUntilSettled(files.remove('wal'));
   const [outcome = ''] = await outcomes(cluster, [b]);

@@ -1,6 +1,6 @@
 /**
  * Finds an identity for a member that starts without data (S68). It runs before the replica, and
- * after a crash it starts over. This file asks and acts. `decide.ts` makes the decisions.
+ * after a crash it starts over. This file asks and acts. `decide` makes the decisions.
  *
  *   ask all peers ─┬─ wait ────────────────────────────────┐
  *         ▲        ├─ propose a founding ──────────────────┤
@@ -20,32 +20,36 @@ import { randomHexId } from '../../../base/encoding/hex-id';
 import { isNoSpace } from '../../../base/no-space';
 import { delay } from '../../../base/ports/clock';
 import { raftError } from '../../../raft';
+import {
+  CONFIRM_MS,
+  decide,
+  LastingFacts,
+  logsOf,
+  ownEntry,
+  runningPeers,
+  type Action,
+  type Backups,
+  type Condition,
+  type EmptyMember,
+  type Intent,
+  type PeerReport,
+  type RunningPeer,
+  type View,
+} from '../../../raft/identity';
 import { isStoreError } from '../../errors';
 import { markIn, type LogMarks } from '../../founding';
 import { newMemberId } from '../../member-id';
 import type { MemberAddress } from '../../membership';
 import { logMark } from '../membership/log-mark';
 import { joinDenied } from '../membership/peer-admission';
+import { firstStartOf, openIdentity } from '../records/identity';
+import type { FirstStartRecord } from '../records/identity-record';
+import type { MemberRecords } from '../records/member-records';
 import type { ReplicaConfig, ReplicaOptions } from '../replica-options';
 import { BackupSearch } from './backup-search';
-import { decide } from './decide';
 import { EmptyListener } from './empty-listener';
-import { readFirstStart, readHealingId, writeFirstStart } from './first-start-files';
-import { readHealingClusterId, writeHealingId } from './first-start-files';
-import { LastingFacts } from './lasting-facts';
 import { PeerQuestions } from './peer-questions';
 import { decideReplacement, type Replacement } from './replacement';
-import { CONFIRM_MS, logsOf, ownEntry, runningPeers } from './settings';
-import type {
-  Action,
-  Backups,
-  Condition,
-  EmptyMember,
-  Intent,
-  PeerReport,
-  RunningPeer,
-  View,
-} from './settings';
 
 const POLL_MS = { first: 20, max: 250 };
 /** How long a founder goes on showing the agreed logs. Its replica shows them again. */
@@ -106,7 +110,11 @@ export async function firstStart(
 ): Promise<FirstIdentity> {
   const { clock, logger } = ports;
   const { signal, intent } = options;
-  const start = new FirstStart(options, ports);
+  const start = new FirstStart(
+    options,
+    ports,
+    await openIdentity({ ...ports, directory: options.location }),
+  );
   const listener = start.hasCofounders ? await start.listen() : undefined;
   try {
     let logMs = clock.monotonicMs() + LOG_DELAY_MS;
@@ -125,6 +133,7 @@ export async function firstStart(
       await delay(clock, backoff(POLL_MS, repeats), signal);
     }
   } finally {
+    start.close();
     await listener?.close();
   }
 }
@@ -132,6 +141,7 @@ export async function firstStart(
 class FirstStart {
   #own: FirstStartOptions;
   readonly #ports: FirstStartPorts;
+  readonly #identity: MemberRecords['identity'];
   readonly #ask: PeerQuestions;
   readonly #shown: EmptyListener;
   readonly #backups: BackupSearch;
@@ -143,7 +153,8 @@ class FirstStart {
   /** Empty until it proposes a founding. */
   #proposal: LogMarks = [];
 
-  constructor(own: FirstStartOptions, ports: FirstStartPorts) {
+  constructor(own: FirstStartOptions, ports: FirstStartPorts, identity: MemberRecords['identity']) {
+    this.#identity = identity;
     this.#own = own;
     this.#ports = ports;
     this.#ask = new PeerQuestions(ports, own.signal);
@@ -158,6 +169,10 @@ class FirstStart {
     return (intent === 'found' || intent === 'heal') && members.length > 1;
   }
 
+  close(): void {
+    this.#ask.close();
+  }
+
   noteWait(reason: string): void {
     this.#shown.reason = reason;
     this.#ports.onWait?.({ reason, lacksPeer: this.#lacksPeer });
@@ -165,11 +180,11 @@ class FirstStart {
 
   /** The others may have founded the cluster with the log ID that it proposed before a crash. */
   async listen(): ReturnType<EmptyListener['listen']> {
-    const { disk, logger } = this.#ports;
-    const { unusedLogId } = (await readFirstStart(disk, this.#founder())) ?? {};
+    const { logger } = this.#ports;
+    const { unusedLogId } = firstStartOf(this.#identity.value, this.#founder()) ?? {};
     this.#logId = unusedLogId ?? this.#logId;
     this.#isLogIdStored = unusedLogId !== undefined;
-    this.#own = { ...this.#own, healingClusterId: await readHealingClusterId(disk) };
+    this.#own = { ...this.#own, healingClusterId: this.#healing()?.clusterId };
     this.#show(this.#backups.result);
     const listener = await this.#shown.listen();
     logger?.info('this member has no data; asking its peers');
@@ -236,7 +251,7 @@ class FirstStart {
   }
 
   async #misdirection(): Promise<string | undefined> {
-    const response = await this.#ask.status(ownEntry(this.#own).address);
+    const response = await this.#ask.ownStatus(ownEntry(this.#own).address);
     if (!response.reachable) return response.reason;
     const isOwn = response.status.memberId === this.#shown.processId;
     return isOwn ? undefined : 'another process responds there';
@@ -300,7 +315,8 @@ class FirstStart {
   }
 
   async #storeFounder(logs: LogMarks): Promise<void> {
-    await writeFirstStart(this.#ports.disk, { ...this.#founder(), unusedLogId: this.#logId, logs });
+    const firstStart = { ...this.#founder(), unusedLogId: this.#logId, logs };
+    await this.#identity.update({ firstStart });
     this.#isLogIdStored = true;
   }
 
@@ -313,7 +329,7 @@ class FirstStart {
       const cause = report.reason ?? 'another cluster responds';
       return { kind: 'wait', reason: `cannot ask the leader at ${leaderAddress}: ${cause}` };
     }
-    const healingId = await readHealingId(this.#ports.disk);
+    const healingId = this.#healing()?.memberId;
     const next = this.#onceLasting(decideReplacement(this.#own, { peer, leader }, healingId));
     if (next.kind === 'change') return this.#replace(leader, next);
     if (next.kind === 'stop') throw raftError('RAFT_DIRECTORY_UNUSABLE', next.reason);
@@ -324,7 +340,7 @@ class FirstStart {
     leader: RunningPeer,
     { former, role }: Replacement & { kind: 'change' },
   ): Promise<FirstIdentity> {
-    const { disk, random, logger, faults, requireEmpty } = this.#ports;
+    const { random, logger, faults, requireEmpty } = this.#ports;
     const { clusterId } = leader.status;
     const { name, address } = ownEntry(this.#own);
     assert(former?.isActive !== true, 'a running member is never replaced');
@@ -338,8 +354,8 @@ class FirstStart {
     requireEmpty();
     this.#own = { ...this.#own, healingClusterId: clusterId };
     this.#isLogIdStored = false;
-    await writeFirstStart(disk, { clusterId, memberId, logs: logsOf(leader) });
-    await writeHealingId(disk, memberId);
+    const firstStart = { clusterId, memberId, isHealing: true, logs: logsOf(leader) };
+    await this.#identity.update({ firstStart });
     const at = { address: leader.listed.address, clusterId };
     const { members } = await this.#ask.change(at, this.#own.joinLogin, async (cluster) => {
       if (former !== undefined) {
@@ -367,6 +383,12 @@ class FirstStart {
       return decision;
     }
     return { kind: 'wait', reason: once.reason };
+  }
+
+  /** Set if this start or an earlier one has begun to replace the member. */
+  #healing(): FirstStartRecord | undefined {
+    const { firstStart } = this.#identity.value;
+    return firstStart?.isHealing === true ? firstStart : undefined;
   }
 
   #founder(): { readonly clusterId: string; readonly memberId: string } {

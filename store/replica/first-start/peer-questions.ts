@@ -2,20 +2,18 @@
 import type { Clock } from '../../../base/ports/clock';
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
+import type { PeerReport } from '../../../raft/identity';
 import { isStoreError } from '../../errors';
 import type { MemberAddress } from '../../membership';
 import {
-  askEndpoint,
-  askMembers,
   createKvClient,
+  EndpointLine,
   withLogin,
   type EndpointStatus,
   type KvClient,
 } from '../../wire';
 import type { ReplicaConfig } from '../replica-options';
-import type { PeerReport } from './settings';
 
-const ASK_TIMEOUT_MS = 2_000;
 const QUORUM_TIMEOUT_MS = 5_000;
 
 interface Edges {
@@ -24,10 +22,11 @@ interface Edges {
   readonly random: Random;
 }
 
-/** Each call has a connection of its own, to one address. */
+/** Keeps a connection to each address. A call that needs a quorum has one of its own. */
 export class PeerQuestions {
   readonly #edges: Edges;
   readonly #asPeer: Edges;
+  readonly #lines = new Map<string, EndpointLine>();
   readonly #signal: AbortSignal | undefined;
 
   constructor({ network, clock, random }: Edges, signal: AbortSignal | undefined) {
@@ -36,24 +35,30 @@ export class PeerQuestions {
     this.#signal = signal;
   }
 
-  status(address: string): Promise<EndpointStatus> {
-    return askEndpoint(this.#asPeer, address, ASK_TIMEOUT_MS);
+  /** Dials again each time, because the address may since lead to another process. */
+  async ownStatus(address: string): Promise<EndpointStatus> {
+    const line = this.#line(address);
+    let response = await this.#status(address);
+    while (line.isOpening && this.#signal?.aborted !== true) response = await this.#status(address);
+    line.close();
+    return response;
   }
 
   /** What the peer knows by itself. */
   async report(listed: MemberAddress): Promise<PeerReport> {
-    const response = await this.status(listed.address);
+    const response = await this.#status(listed.address);
     if (!response.reachable) return { listed, reason: response.reason };
     const { status } = response;
     if (status.role === 'empty') return { listed, status };
-    const list = await askMembers(this.#asPeer, listed.address, ASK_TIMEOUT_MS);
+    const answer = await this.#line(listed.address).ask({ kind: 'memberList' });
+    const list = 'body' in answer && answer.body.kind === 'members' ? answer.body.list : undefined;
     // Another process may have taken the address between the two calls.
     return { listed, status, list: list?.memberId === status.memberId ? list : undefined };
   }
 
   /** Like `report`, after the peer has applied all that is committed. That needs a quorum. */
   async currentReport(listed: MemberAddress): Promise<PeerReport> {
-    const response = await this.status(listed.address);
+    const response = await this.#status(listed.address);
     if (!response.reachable) return { listed, reason: response.reason };
     const { status } = response;
     try {
@@ -78,6 +83,21 @@ export class PeerQuestions {
     return this.#call({ ...this.#edges, network }, address, clusterId, use);
   }
 
+  close(): void {
+    for (const line of this.#lines.values()) line.close();
+  }
+
+  async #status(address: string): Promise<EndpointStatus> {
+    const answer = await this.#line(address).ask({ kind: 'status' });
+    if ('reason' in answer) return { address, reachable: false, reason: answer.reason };
+    if (answer.body.kind !== 'status') return { address, reachable: false, reason: 'no status' };
+    return { address, reachable: true, status: answer.body.status };
+  }
+
+  #line(address: string): EndpointLine {
+    return this.#lines.getOrInsertComputed(address, () => new EndpointLine(this.#asPeer, address));
+  }
+
   async #call<T>(
     edges: Edges,
     address: string,
@@ -88,7 +108,8 @@ export class PeerQuestions {
       ...edges,
       endpoints: [address],
       expectedClusterId,
-      requestTimeoutMs: QUORUM_TIMEOUT_MS,
+      // The client's first attempts to connect end early.
+      requestTimeoutMs: QUORUM_TIMEOUT_MS + 4 * this.#line(address).openingMs,
     });
     try {
       return await use(client.withSignal(this.#signal));

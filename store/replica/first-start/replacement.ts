@@ -2,24 +2,25 @@
 import { sharesHost } from '../../../base/peer-address';
 import { compareFoundings } from '../../founding';
 import { isMeantToVote } from '../../member-id';
-import type { MemberInfo } from '../../membership';
-import { cannotHeal } from './decide';
-import { mayBeNamed, whyForeign } from './own-cluster';
 import {
+  cannotHeal,
   CONFIRM_MS,
   logsOf,
+  mayBeNamed,
   ownEntry,
+  whyForeign,
   type Condition,
   type EmptyMember,
+  type ListedMember,
   type RunningPeer,
-} from './settings';
+} from '../../../raft/identity';
 
 export type Replacement = { readonly once?: Condition } & (
   | { readonly kind: 'wait' | 'stop'; readonly reason: string }
   /** Remove the former entry, if there is one, and add a learner for this role. */
   | {
       readonly kind: 'change';
-      readonly former: MemberInfo | undefined;
+      readonly former: ListedMember | undefined;
       readonly role: 'voter' | 'learner';
     }
 );

@@ -1,55 +1,37 @@
 /**
- * `auth-seen.json`: the highest index at which this member or a peer had authentication enabled. A
- * state before that index may show it as disabled, which must not admit strangers (S51). That is so
- * for a member that lags, that replays the log to join, or whose last batches a crash has undone.
+ * Keeps the highest index at which this member or a peer had authentication enabled. A state before
+ * that index may show it as disabled, which must not admit strangers (S51). That is so for a member
+ * that lags, that replays the log to join, or whose last batches a crash has undone.
  */
-import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { StateStore } from '../../state';
-import type { ReplicaConfig, ReplicaOptions } from '../replica-options';
-
-const FILE = 'auth-seen.json';
-
-type Options = Pick<ReplicaOptions, 'disk' | 'logger'> & {
-  readonly config: Pick<ReplicaConfig, 'clusterId' | 'awaitsAuthentication'>;
-};
-
-/** Whether the member on `disk` has ever known authentication to be enabled. */
-export async function hasSeenAuth(disk: Options['disk']): Promise<boolean> {
-  // A file that cannot be read exists.
-  return disk.readFile(FILE).then(
-    (bytes) => bytes !== undefined,
-    () => true,
-  );
-}
+import type { MemberRecords } from '../records/member-records';
+import type { ReplicaConfig } from '../replica-options';
 
 /** What a member knows of authentication beyond its state. */
 export class AuthEvidence {
-  readonly #options: Options;
-  #index: number;
+  readonly #identity: MemberRecords['identity'];
+  readonly #clusterId: string;
   #isAwaiting: boolean;
-  #saved = Promise.resolve();
 
-  private constructor(options: Options, index: number) {
-    this.#options = options;
-    this.#index = index;
-    this.#isAwaiting = options.config.awaitsAuthentication === true;
+  constructor(
+    identity: MemberRecords['identity'],
+    config: Pick<ReplicaConfig, 'clusterId' | 'awaitsAuthentication'>,
+  ) {
+    this.#identity = identity;
+    this.#clusterId = config.clusterId;
+    this.#isAwaiting = config.awaitsAuthentication === true;
   }
 
-  /** Ignores the file of a cluster that a recovery has replaced. */
-  static async open(options: Options): Promise<AuthEvidence> {
-    const text = fromUtf8((await options.disk.readFile(FILE)) ?? new Uint8Array());
-    const [, clusterId, index] = /^\{"clusterId":"(\w+)","index":(\d+)\}\n$/.exec(text) ?? [];
-    return new AuthEvidence(options, clusterId === options.config.clusterId ? Number(index) : 0);
-  }
-
+  /** Ignores the record of a cluster that a recovery has replaced. */
   get index(): number {
-    return this.#index;
+    const { authSeen } = this.#identity.value;
+    return authSeen?.clusterId === this.#clusterId ? authSeen.index : 0;
   }
 
   /** Whether `state` lacks an `auth enable`, and so takes any caller for root. */
   isAheadOf(state: Pick<StateStore, 'auth' | 'applied'>): boolean {
     return (
-      this.isAwaiting(state) || (!state.auth().isEnabled && state.applied().index < this.#index)
+      this.isAwaiting(state) || (!state.auth().isEnabled && state.applied().index < this.index)
     );
   }
 
@@ -60,17 +42,7 @@ export class AuthEvidence {
 
   /** Records that authentication was enabled at `index`. */
   note(index: number): void {
-    if (!Number.isSafeInteger(index) || index <= this.#index) return;
-    this.#index = index;
-    const { config, disk, logger } = this.#options;
-    const text = `${JSON.stringify({ clusterId: config.clusterId, index })}\n`;
-    this.#saved = this.#saved
-      .then(() => disk.replaceFile(FILE, utf8(text)))
-      .catch((error: unknown) => logger?.warn(`failed to write ${FILE}`, { error: String(error) }));
-  }
-
-  /** Resolves when the file is written. */
-  saved(): Promise<void> {
-    return this.#saved;
+    if (!Number.isSafeInteger(index) || index <= this.index) return;
+    this.#identity.note({ authSeen: { clusterId: this.#clusterId, index } });
   }
 }

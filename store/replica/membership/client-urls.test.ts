@@ -1,18 +1,22 @@
 /** Which client URLs and names a member reports for the others, also after a restart. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
+import { HINTS } from '../../../raft/identity/hints';
+import { OpenRecord, readRecord } from '../../../raft/identity/record';
 import type { ReplicaOptions } from '../replica-options';
 import { ClientUrls } from './client-urls';
 
 /** Member a, whose settings list b. `files` is its disk. */
-function open(files: Map<string, Uint8Array>, own?: readonly string[]): Promise<ClientUrls> {
+async function open(files: Map<string, Uint8Array>, own?: readonly string[]) {
   const disk = {
     readFile: (name: string) => Promise.resolve(files.get(name)),
     replaceFile: (name: string, bytes: Uint8Array) => Promise.resolve(void files.set(name, bytes)),
   };
   const config = { memberId: 'a', announcedName: 'own', peers: [{ memberId: 'b', name: 'seed' }] };
   const clientUrls = own && (() => own);
-  return ClientUrls.open({ disk, config, clientUrls } as unknown as ReplicaOptions);
+  const options = { disk, config, clientUrls } as unknown as ReplicaOptions;
+  const hints = new OpenRecord(HINTS, await readRecord(HINTS, disk), options);
+  return Object.assign(new ClientUrls(options, hints), { saved: () => hints.settled() });
 }
 
 t.test('announcements are reported, and outlast a restart', async (t) => {

@@ -1,13 +1,11 @@
 /**
  * The names of members with separate ports, and the URLs at which they serve clients. Each member
  * announces its own in the peer handshake, so they are no part of the replicated state.
- * `client-urls.json` keeps the last announcements, so that the list is complete after a restart
- * while a member is down. It has the URLs under a member's ID, and the name under `ID.name`.
+ * The hints keep the last announcements, so that the list is complete after a restart while a
+ * member is down.
  */
-import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
+import type { MemberRecords } from '../records/member-records';
 import type { ReplicaOptions } from '../replica-options';
-
-const FILE = 'client-urls.json';
 
 /** What this member knows of all members' client URLs. */
 export class ClientUrls {
@@ -17,21 +15,16 @@ export class ClientUrls {
   /** By member ID. Empty for a member with one port. */
   readonly #announced = new Map<string, readonly string[]>();
   readonly #names = new Map<string, string>();
-  #saved: Promise<void> = Promise.resolve();
+  readonly #hints: MemberRecords['hints'];
 
-  private constructor(options: ReplicaOptions) {
+  constructor(options: ReplicaOptions, hints: MemberRecords['hints']) {
     this.#options = options;
-  }
-
-  /** An unreadable file is ignored, since the peers announce their URLs again. */
-  static async open(options: ReplicaOptions): Promise<ClientUrls> {
-    const urls = new ClientUrls(options);
-    const bytes = options.clientUrls && (await options.disk.readFile(FILE));
-    for (const [key, value] of entriesOf(bytes)) {
-      if (Array.isArray(value)) urls.#announced.set(key, value.map(String));
-      else if (typeof value === 'string') urls.#names.set(key, value);
+    this.#hints = hints;
+    const remembered = options.clientUrls && hints.value.clientUrls;
+    for (const [key, value] of Object.entries(remembered ?? {})) {
+      if (Array.isArray(value)) this.#announced.set(key, value.map(String));
+      else if (typeof value === 'string') this.#names.set(key, value);
     }
-    return urls;
   }
 
   /** Undefined for a member with one port. An unknown member is presumed to be like this one. */
@@ -58,25 +51,9 @@ export class ClientUrls {
     this.#announced.set(memberId, urls);
     if (name !== undefined) this.#names.set(`${memberId}.name`, name);
     if (known() === before) return;
-    const { clientUrls, disk, logger } = this.#options;
     this.onChange();
-    if (clientUrls === undefined) return;
-    const text = `${JSON.stringify(Object.fromEntries<unknown>([...this.#announced, ...this.#names]), undefined, 2)}\n`;
-    this.#saved = this.#saved
-      .then(() => disk.replaceFile(FILE, utf8(text)))
-      .catch((error: unknown) => logger?.warn(`failed to write ${FILE}`, { error: String(error) }));
-  }
-
-  /** Resolves when the file is written. */
-  saved(): Promise<void> {
-    return this.#saved;
-  }
-}
-
-function entriesOf(bytes: Uint8Array | undefined): readonly [string, unknown][] {
-  try {
-    return bytes === undefined ? [] : Object.entries(JSON.parse(fromUtf8(bytes)) as object);
-  } catch {
-    return [];
+    if (this.#options.clientUrls === undefined) return;
+    const clientUrls = Object.fromEntries<unknown>([...this.#announced, ...this.#names]);
+    this.#hints.note({ clientUrls });
   }
 }

@@ -1,12 +1,14 @@
 /** Members of two foundings with the same IDs (S69). */
 import t from 'tap';
+import type { Disk } from '../../../base/ports/disk';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { nullLogger } from '../../../base/ports/logger';
 import { ManualClock } from '../../../base/test-support/manual-clock';
 import { newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
-import { writeFirstStart } from '../first-start/first-start-files';
+import { openIdentity } from '../records/identity';
+import type { FirstStartRecord } from '../records/identity-record';
 import { FoundingCheck } from './founding-check';
 import { logMark } from './log-mark';
 
@@ -44,6 +46,10 @@ function setUp(count = 3) {
     await simulator.runFor(3_000);
   };
   return { cluster, simulator, members, found, unmount, status, conflicts, changeMembers };
+}
+
+async function writeFirstStart(disk: Disk, firstStart: FirstStartRecord): Promise<void> {
+  await (await openIdentity({ disk })).update({ firstStart });
 }
 
 t.test('each side reports the other, with both revisions and numbers of keys', async (t) => {

@@ -8,6 +8,7 @@ import { initialMemberTable } from '../../mvcc';
 import type { StateStore } from '../../state';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import { MemberKeys } from '../../wire';
+import { openIdentity } from '../records/identity';
 import { AuthEvidence } from './auth-evidence';
 import { MemberAdmission } from './peer-admission';
 
@@ -89,17 +90,20 @@ t.test('a proof has the index in its fourth position, where every peer reads it'
 
 t.test('a member that has seen authentication stays closed until it has caught up', async (t) => {
   const disk = new RealDisk(t.testdir());
-  const open = (clusterId = 'c') => AuthEvidence.open({ disk, config: { clusterId } });
+  const identity = await openIdentity({ disk });
+  const open = async (clusterId = 'c') =>
+    new AuthEvidence(await openIdentity({ disk }), { clusterId });
   const stranger = member('new', '').hello;
   const peer = member('b', 'secret');
   peer.now.index = 20;
-  const evidence = await open();
+  const evidence = new AuthEvidence(identity, { clusterId: 'c' });
   const lagging = member('a', '', evidence).admission;
   t.equal(lagging.judge(stranger, false), 'admitted', 'it cannot know yet');
   lagging.onAccepted({ ...peer.hello, proof: peer.admission.proof() });
   t.equal(lagging.judge(stranger, false), 'unproven');
-  await evidence.saved();
-  const reopened = await open();
+  await identity.settled();
+  const again = await openIdentity({ disk });
+  const reopened = new AuthEvidence(again, { clusterId: 'c' });
   const { admission, now } = member('a', '', reopened);
   t.equal(admission.judge(stranger, false), 'unproven', 'after a restart');
   t.equal(admission.judge(withoutProof('b'), true), 'admitted', 'a peer at its address');
@@ -113,7 +117,7 @@ t.test('a member that has seen authentication stays closed until it has caught u
   t.equal(admission.judge(stranger, false), 'admitted', 'it was disabled again');
   Object.assign(now, { index: 30, secret: 'secret' });
   admission.onApplied();
-  await reopened.saved();
+  await again.settled();
   t.equal((await open()).index, 30, 'for a crash that undoes the batch');
   t.equal((await open('other')).index, 0);
   for (const index of [NaN, Infinity, 30.5, 29]) reopened.note(index);

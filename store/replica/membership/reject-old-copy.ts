@@ -1,7 +1,8 @@
 /** Finds an old copy by the records in the directories of its neighbours (R71). */
 import { quoteForShell } from '../../../base/encoding/shell';
 import { raftError, type Wal } from '../../../raft';
-import { readPeerRuns } from '../../../raft/service';
+import { HINTS } from '../../../raft/identity/hints';
+import { readRecord } from '../../../raft/identity/record';
 import { describeFallback, oldCopyError, reachOf } from '../../../raft/transport/peer-runs';
 import type { ReplicaOptions } from '../replica-options';
 
@@ -14,7 +15,8 @@ export async function rejectOldCopy(
   { identity, log }: Wal,
 ): Promise<void> {
   for (const disk of neighbours) {
-    const seen = (await readPeerRuns({ disk })).find(
+    const { peerRuns = [] } = await readRecord(HINTS, disk);
+    const seen = peerRuns.find(
       ({ memberId, logId }) => memberId === identity.memberId && logId === identity.logId,
     );
     const fallback = seen && describeFallback(reachOf(log), seen);

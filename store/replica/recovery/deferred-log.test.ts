@@ -9,6 +9,7 @@ import {
   type Term,
 } from '../../../raft';
 import { LOG_CLUSTER, LOG_MEMBER, LogMachine } from '../../../raft/test-support/log-machine';
+import { noteLogOpened, openRecords } from '../records/member-records';
 import { createDeferredLog, deferLog, isLogDeferred } from './deferred-log';
 
 t.test('the log is created once, and only with the marker and a restored state', async (t) => {
@@ -34,6 +35,8 @@ t.test('the log is created once, and only with the marker and a restored state',
     await deferLog(disk);
     t.equal(await lastIndexAfterStart(2), undefined, 'a state that has run');
     t.equal(await lastIndexAfterStart(1), 1);
+    t.equal(await lastIndexAfterStart(1), 1, 'after a crash');
+    await noteLogOpened(await openRecords({ disk }), { ...ids, name: 'a' }, '0000000000000001');
     t.notOk(await isLogDeferred(disk, 1));
   };
   await simulator.runUntilSettled(check());

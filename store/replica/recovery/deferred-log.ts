@@ -5,22 +5,26 @@
  */
 import type { Disk } from '../../../base/ports/disk';
 import { createLog, readLogExtent, type SnapshotMeta } from '../../../raft';
+import { readRecord } from '../../../raft/identity/record';
+import { IDENTITY, openIdentity } from '../records/identity';
 
-const MARKER = 'never-started';
 /** Where every restored state begins. */
 const RESTORED_INDEX = 1;
 
 /** Permits the next start to create the log of a restored state. */
-export function deferLog(disk: Disk): Promise<void> {
-  return disk.replaceFile(MARKER, new Uint8Array());
+export async function deferLog(disk: Disk): Promise<void> {
+  const identity = await openIdentity({ disk });
+  await identity.update({ phase: 'restored' });
 }
 
 /** Whether a state is restored and has never run, so that it may lack a log. */
 export async function isLogDeferred(disk: Disk, appliedIndex: number): Promise<boolean> {
-  return appliedIndex === RESTORED_INDEX && (await disk.readFile(MARKER)) !== undefined;
+  if (appliedIndex !== RESTORED_INDEX) return false;
+  const record = await readRecord(IDENTITY, disk);
+  return record !== 'damaged' && record.phase === 'restored';
 }
 
-/** Creates the log if it was deferred. Can be repeated after a crash at any point. */
+/** Creates the log if it was deferred. Can be repeated until the member's phase has changed. */
 export async function createDeferredLog(
   options: Parameters<typeof createLog>[0],
   applied: SnapshotMeta,
@@ -30,6 +34,4 @@ export async function createDeferredLog(
   await disk.makeDirectory(directory);
   const log = await readLogExtent(options);
   if (log === undefined || log.lastIndex === 0) await createLog(options, applied);
-  await disk.remove(MARKER);
-  await disk.syncDirectory('');
 }

@@ -23,8 +23,7 @@ type Options = Omit<Parameters<typeof Replica.open>[0], 'engines'> & {
 /** Like `Replica.open`. Each attempt has an engine set of its own. */
 export async function openOnFullDisk(given: Options): Promise<Replica> {
   const { createEngines, waitsForSpace, ...options } = given;
-  const checkLog = (location: string, logId: string): Promise<void> =>
-    requireOwnLog(options.disk, location, logId);
+  const checkLog: Options['checkLog'] = (state, logId) => requireOwnLog(options.disk, state, logId);
   for (let retries = 0; ; retries++) {
     const engines = createEngines();
     try {

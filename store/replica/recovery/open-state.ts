@@ -6,10 +6,13 @@ import { openCurrentLayout } from '../../legacy';
 import { corrupt, META_KEYS } from '../../mvcc';
 import { tuningWith } from '../../tuning';
 import type { Parts } from '../parts';
+import type { MemberRecords } from '../records/member-records';
 import { QUOTA_BYTES, type ReplicaOptions } from '../replica-options';
 import { ReplicaState } from '../replica-state';
 import { hasPeers, isRebuildable, logOf, rebuildState } from './state-rebuild';
 import { countStart, forgetStarts } from './unproven-starts';
+
+type StateOptions = ReplicaOptions & { readonly records: MemberRecords };
 
 /** A state that may be used. */
 export interface OpenedReplicaState {
@@ -23,11 +26,11 @@ export interface OpenedReplicaState {
 
 /** Opens or rebuilds the state. The caller sets `opened.parts` later, for the callbacks. */
 export async function openReplicaState(
-  given: ReplicaOptions,
+  given: StateOptions,
   opened: { readonly parts?: Parts },
 ): Promise<OpenedReplicaState> {
   const options = { ...given, engines: withOverlay(given, (error) => opened.parts?.fail(error)) };
-  const { config, engines, random, faults, disk, logger = nullLogger } = options;
+  const { config, engines, random, faults, records, logger = nullLogger } = options;
   const open = (engine: KvEngine, isRebuilt = false): Promise<ReplicaState> =>
     ReplicaState.open({
       engines,
@@ -50,7 +53,7 @@ export async function openReplicaState(
       onDamage: (error) => opened.parts?.fail(error),
     });
   // A single member has no peer to rebuild from, so crashes are not counted.
-  const isSuspect = hasPeers(config) && (await countStart(disk));
+  const isSuspect = hasPeers(config) && (await countStart(records));
   try {
     if (isSuspect) logger.warn('checking the whole state after repeated crashes at startup');
     const engine = await openEngine(options, isSuspect);
@@ -63,15 +66,15 @@ export async function openReplicaState(
     if (isSuspect) {
       options.onStartStep?.('checking all records');
       await state.current.checks.scrub(() => Promise.resolve());
-      await forgetStarts(disk);
+      await forgetStarts(records);
     }
     return { state, mayServe: () => true };
   } catch (error) {
     try {
       if (!isRebuildable(error, config)) throw error;
       options.onStartStep?.('rebuilding the state');
-      const { engine, log } = await rebuildState(options, error);
-      await forgetStarts(disk);
+      const { engine, log } = await rebuildState(options, error, records);
+      await forgetStarts(records);
       const state = await open(engine, true);
       const mayServe = (): boolean => {
         const { index, term } = state.current.applied();
@@ -87,8 +90,8 @@ export async function openReplicaState(
 }
 
 /** Converts a state of an earlier release first (S60). */
-function openEngine(options: ReplicaOptions, isSuspect: boolean): Promise<KvEngine> {
-  const { config, engines, disk } = options;
+function openEngine(options: StateOptions, isSuspect: boolean): Promise<KvEngine> {
+  const { config, engines, records } = options;
   return openCurrentLayout(engines, {
     ...options,
     clusterId: config.clusterId,
@@ -99,7 +102,7 @@ function openEngine(options: ReplicaOptions, isSuspect: boolean): Promise<KvEngi
     open: { isSuspect, isOnlyCopy: !hasPeers(config) },
     onBegin: () => options.onStartStep?.('converting the state'),
     // A conversion that is cut, or lacks space, is no sign of corruption.
-    onRead: () => forgetStarts(disk),
+    onRead: () => forgetStarts(records),
   });
 }
 

@@ -3,7 +3,6 @@
  * revision, and their first leader raises it to its own time (S97). Until a member has applied
  * that, it shows its store no leader. So no write, lease expiry or linearizable read comes first.
  */
-import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Disk } from '../../../base/ports/disk';
 import { isRaftError, type RaftNode } from '../../../raft';
@@ -14,24 +13,21 @@ import { firstRevision } from '../../first-revision';
 import type { Revision } from '../../kv';
 import { encodeFencedCommand } from '../proposals/fenced-command';
 import { RaftProposer } from '../proposals/raft-proposer';
+import { openIdentity } from '../records/identity';
+import type { IdentityRecord } from '../records/identity-record';
 import type { ServedState } from '../replica-state';
 
-/** Holds the revision in decimal. It stays, because a crash may take the state back. */
-const MARKER = 'provisional-revision';
 const RETRY_MS = 500;
 
 /** Makes the first leader raise a restored state's `revision`. */
-export function markProvisional(disk: Disk, revision: number): Promise<void> {
-  return disk.replaceFile(MARKER, utf8(`${revision}\n`));
+export async function markProvisional(disk: Disk, revision: number): Promise<void> {
+  const identity = await openIdentity({ disk });
+  await identity.update({ provisionalRevision: revision });
 }
 
 /** The provisional revision, unless the state is past it or has had none. */
-export async function readProvisional(
-  disk: Disk,
-  state: ServedState,
-): Promise<Revision | undefined> {
-  const bytes = await disk.readFile(MARKER);
-  const revision = bytes && (Number(fromUtf8(bytes)) as Revision);
+export function provisionalOf(record: IdentityRecord, state: ServedState): Revision | undefined {
+  const revision = record.provisionalRevision as Revision | undefined;
   return revision !== undefined && state.current.revision() <= revision ? revision : undefined;
 }
 

@@ -99,7 +99,7 @@ t.test('an old state is converted, or rebuilt if it is corrupt (S7, S60)', async
     await batch.write({ sync: true });
     await cluster.start(member);
     t.equal(
-      member.disk.find('unproven.json'),
+      member.replica!.hints.value.unprovenStarts,
       undefined,
       'a conversion resets the count of crashed starts',
     );
@@ -138,8 +138,7 @@ t.test('without a healthy peer it reports rebuilding, and serves nothing', async
   const member = await follower(cluster);
   for (const each of cluster.members) cluster.kill(each);
   rot(member);
-  cluster.start(member).catch(() => undefined);
-  await cluster.simulator.runFor(1_000);
+  await t.rejects(cluster.start(member), /not within 60000 virtual ms/);
   const { kv } = cluster.client([member.address]);
   const [answer] = await cluster.simulator.runUntilSettled(kv.endpointStatus());
   t.equal(answer!.reachable && answer!.status.role, 'rebuilding');

@@ -28,7 +28,7 @@ import {
   withLogin,
   type SnapshotReading,
 } from '../../wire';
-import { noteRebuilt } from './rebuild-note';
+import type { MemberRecords } from '../records/member-records';
 import { requireSameHistory } from './same-history';
 import type { ReplicaConfig, ReplicaOptions, ReplicaPeer } from '../replica-options';
 
@@ -79,8 +79,9 @@ export interface RebuiltState {
 export async function rebuildState(
   options: ReplicaOptions,
   damage: StoreError,
+  { hints }: MemberRecords,
 ): Promise<RebuiltState> {
-  const { config, clock, network, disk, engines, credentials, logger = nullLogger } = options;
+  const { config, clock, network, engines, credentials, logger = nullLogger } = options;
   const log = await logOf(options);
   // Its votes are gone with its log (R66).
   if (log === undefined) throw damage;
@@ -92,7 +93,7 @@ export async function rebuildState(
   const isOwn = (password: string): boolean =>
     credentials?.isSigned(MEMBER_LOGIN, secret, password) ?? true;
   const listener = await network.listen(config.address, (link, protocol) =>
-    protocol === 'kv' ? serveStatusOnly(link, clock, status, isOwn) : undefined,
+    protocol === 'kv' ? serveStatusOnly(link, clock, () => status, isOwn) : undefined,
   );
   try {
     const loggedIn = { ...options, network: withLogin(network, login, config.clusterId) };
@@ -100,7 +101,8 @@ export async function rebuildState(
     await engines.switchTo(engine);
     await options.faults?.('rebuildAfterSwitch');
     await engines.putAside();
-    await noteRebuilt(disk, { atMs: Math.trunc(clock.wallMs()), damage: damage.message });
+    const rebuilt = { atMs: Math.trunc(clock.wallMs()), damage: damage.message };
+    await hints.updateIfRoom({ rebuilt });
     logger.info('state rebuild complete');
     return { engine, log };
   } finally {

@@ -1,7 +1,14 @@
 /** Looks for corruption in a state that is in use, and records it (S7). */
 import type { KvEngine } from '../../engine';
 import { isCorruption, storeError, type StoreError } from '../../errors';
-import { putDamaged, RecordWriter, type IndexReader } from '../../mvcc';
+import {
+  decodeWalId,
+  META_KEYS,
+  putDamaged,
+  putWalId,
+  RecordWriter,
+  type IndexReader,
+} from '../../mvcc';
 import type { ChoreQueue } from '../chore-queue';
 import type { StateExport } from '../snapshot/state-export';
 import { ReceivedCheck } from './received-check';
@@ -69,6 +76,23 @@ export class StateChecks {
     };
     // After a failed apply the queue runs nothing more, so write directly.
     await serial.run(write).catch(write);
+  }
+
+  /** The WAL with which this state has run as a sole voter's. No transfer or backup carries it. */
+  ownLogId(): string | undefined {
+    const { engine } = this.#options;
+    const value = engine.getSync(META_KEYS.walId);
+    return value && decodeWalId(engine.location, value);
+  }
+
+  /** The write needs no sync: the engine keeps it whenever it keeps a later batch (S3). */
+  noteOwnLogId(logId: string): Promise<void> {
+    const { engine, serial } = this.#options;
+    return serial.run(async () => {
+      const batch = engine.batch();
+      putWalId(new RecordWriter(), batch, logId);
+      await batch.write({ sync: false });
+    });
   }
 
   async #checkRecords(pause: Pause, signal?: AbortSignal): Promise<number> {

@@ -113,6 +113,11 @@ export class ClientConnection implements LinkHandler {
     return whyEmpty(this.#hello);
   }
 
+  /** The replica's release number; known once ready. */
+  get release(): number | undefined {
+    return this.#hello?.release;
+  }
+
   get memberId(): string {
     return this.#hello?.memberId ?? '';
   }

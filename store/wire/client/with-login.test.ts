@@ -76,7 +76,12 @@ async function started() {
     await run(
       plain.listen(address, (link) => {
         seen.link = true;
-        const handler = serveStatusOnly(link, clock, { ...status, ...shown }, () => true);
+        const handler = serveStatusOnly(
+          link,
+          clock,
+          () => ({ ...status, ...shown }),
+          () => true,
+        );
         const onFrame = (frame: Uint8Array): void => {
           seen.frame = true;
           seen.password ||= Buffer.from(frame).includes(LOGIN.password);

@@ -24,10 +24,11 @@ const REFUSAL_DELAY_MS = 200;
 export function serveStatusOnly(
   link: Link,
   clock: Clock,
-  status: MemberStatus,
+  currentStatus: () => MemberStatus,
   isOwnPassword: (password: string) => boolean,
   waitReason?: string,
 ): LinkHandler {
+  const status = currentStatus();
   const cork = new FrameCork(link);
   const write = (id: number, body: ServerBody): void => {
     writeServerMessage(cork.writer, id, body);
@@ -60,7 +61,8 @@ export function serveStatusOnly(
       for (const message of readFrame(link, frame)) {
         const { id, body } = message;
         if (body.kind === 'logIn') isForeign = body.isMember && !isOwnPassword(body.password);
-        else if (body.kind === 'status' && !isForeign) write(id, { kind: 'status', status });
+        else if (body.kind === 'status' && !isForeign)
+          write(id, { kind: 'status', status: currentStatus() });
         else if (body.kind === 'ping') write(id, { kind: 'pong' });
         else clock.after(REFUSAL_DELAY_MS, () => refuse(message));
       }

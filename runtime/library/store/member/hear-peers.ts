@@ -4,39 +4,30 @@ import type { Logger } from '../../../../base/ports/logger';
 import { TWO_FOUNDINGS_REMEDY } from '../../../../store/founding';
 import type { Replica } from '../../../../store/replica';
 import type { OpenedReplica } from '../../../member/start-store-member';
-import { otherClusterError, type PeerVerdict } from '../../../../raft/service/peer-verdict';
+import type { PeerVerdict } from '../../../../raft/identity/peer-verdict';
 import type { MemberPlan } from './plan';
 
 /** Starts watching for peers that reject the member, or belong to another cluster. */
 export function hearPeers(
   plan: MemberPlan,
-  { replica, peers, ended, checkWithPeers }: OpenedReplica,
+  { replica, ended, checkWithPeers }: OpenedReplica,
 ): PeerVerdict {
-  const { directory, config } = plan;
-  const hasData = (): boolean => replica.kv.localRevision() > 1;
+  const { config } = plan;
   const wasEmpty = replica.term === 0;
-  const { checked, refused } = checkWithPeers({
+  return checkWithPeers({
     settings: config.raft,
     ended,
     term: () => replica.term,
     voterCount: () => replica.voters.length,
     isVoterAt: (address) =>
       replica.peers().some((peer) => peer.address === address && replica.voters.includes(peer.id)),
-    hasData,
+    hasData: () => replica.kv.localRevision() > 1,
+    // A restored state begins at index 1.
+    isIdNew: wasEmpty || replica.figures().commitIndex === 1,
     hasListened: plan.first?.intent === 'found',
     // An empty member soon looks like a founding of its own, but has no data to keep.
     rejectedText: () => rejectedText(plan, wasEmpty ? [] : replica.foundingConflicts),
   });
-  // The cluster's id depends on its founders, so a wrong list of them shows as a stranger.
-  // So does another backup, from which a state begins at index 1.
-  const isNew = replica.term === 0 || replica.figures().commitIndex === 1;
-  // A restored member goes on while the rest can be a quorum: the stranger may be the wrong one.
-  const isOutvoted = (): boolean => isNew && 2 * peers.strangerCount >= replica.voters.length;
-  const strangerError = (): Error | undefined =>
-    peers.stranger !== undefined && (isOutvoted() || !hasData() || replica.voters.length === 1)
-      ? otherClusterError(directory, peers.stranger)
-      : undefined;
-  return { checked: checked.then((error) => error ?? strangerError()), refused };
 }
 
 /** Throws if a member of a cluster is opened without `members`, and warns if those are outdated. */

@@ -2,22 +2,16 @@
  * The durable forms of `openStore`, on the program's side of the member's thread. The client stays
  * with its own member, over a message port. Only calls that need another member use the network.
  */
-import { resolve } from 'node:path';
 import { abortable } from '../../../../base/async/abortable';
 import { RealClock } from '../../../../base/node/real-clock';
 import { systemRandom } from '../../../../base/node/crypto/real-random';
 import { libraryLogger } from '../../../../base/node/log/library-logger';
 import type { Logger } from '../../../../base/ports/logger';
-import { redialMsOf } from '../../../../raft/service';
+import { redialMsOf } from '../../../../raft/identity';
 import { isMeantToVote } from '../../../../store/member-id';
 import type { FirstStartWait } from '../../../../store/replica';
-import {
-  FIRST_START_FILE,
-  showsUnusedLog,
-} from '../../../../store/replica/first-start/first-start-files';
 import { createKvClient, withLogin, type KvClientOptions } from '../../../../store/wire';
-import { readOptionalFile } from '../../../../setup/data-dir/data-directory';
-import { lacksData } from '../../../../setup/data-dir/member-file';
+import { hasOfferedLog } from '../../../../setup/data-dir/member-file';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { requireStartChoice, warnOfEmptyStart, type RaftLogger } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
@@ -97,8 +91,7 @@ export async function openMember(given: DurableOptions): Promise<OpenedStore> {
 }
 
 function hasBegunFounding({ directory, bootstrap }: DurableOptions): boolean {
-  if (bootstrap !== false || !lacksData(directory)) return false;
-  return showsUnusedLog(readOptionalFile(resolve(directory, FIRST_START_FILE)));
+  return bootstrap === false && hasOfferedLog(directory);
 }
 
 /** Resolves once the member runs, or has turned out to wait for another founder. */

@@ -3,7 +3,7 @@ import { syncWithParents } from '../../../../base/files/durable';
 import { ConnectionLimit } from '../../../../base/node/network/connection-limit';
 import { InlineWriter } from '../../../../base/node/disk/inline-writer';
 import { ElapsedClock } from '../../../../base/node/elapsed-clock';
-import { redialMsOf } from '../../../../raft/service';
+import { redialMsOf } from '../../../../raft/identity';
 import type { FirstIdentity, FirstStartWait, Replica } from '../../../../store/replica';
 import { MEMBER_LOGIN } from '../../../../store/wire';
 import { memberIdOf } from '../../../../setup/data-dir/data-directory';
@@ -117,7 +117,7 @@ function storeIdentity(directory: string, name: string, identity: FirstIdentity)
   if (identity.kind === 'founder') return;
   const { clusterId } = identity;
   const memberId = identity.kind === 'added' ? identity.memberId : memberIdOf(clusterId, name);
-  writeMemberFile(directory, { clusterId, memberId, name, isNew: true });
+  writeMemberFile(directory, { clusterId, memberId, name, phase: 'new' });
   if (identity.kind === 'added') writeKnownPeers(directory, identity.members);
 }
 

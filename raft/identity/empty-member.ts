@@ -2,17 +2,17 @@
  * What a member without data concludes from its peers' responses (S68). To the member itself, a
  * first start and a lost disk look alike, so it acts only on evidence, and silence is none.
  */
-import { assert } from '../../../base/assert';
-import { sharesHost } from '../../../base/peer-address';
-import { describeMissingFounders } from '../../../raft/service';
-import { compareFoundings, describeSize, markIn, TWO_FOUNDINGS_REMEDY } from '../../founding';
-import type { MemberAddress, MemberList } from '../../membership';
-import { founderIdOf } from '../membership/founder-id';
-import { decideFounding, isEmpty } from './founders';
+import { assert } from '../../base/assert';
+import { compareFoundings, describeSize, markIn, TWO_FOUNDINGS_REMEDY } from '../../base/log-marks';
+import { sharesHost } from '../../base/peer-address';
+import type { PeerAddress } from '../service/member-table';
+import { founderIdOf } from './founder-id';
+import { decideFounding } from './founders';
 import { describeLossRemedy } from './loss-remedy';
 import { missingToken, whyForeign } from './own-cluster';
 import {
   CONFIRM_MS,
+  isEmpty,
   logsOf,
   ownEntry,
   runningPeers,
@@ -21,13 +21,13 @@ import {
   type PeerReport,
   type RunningPeer,
   type View,
-} from './settings';
+} from './claims';
 
 /** How long an added member waits for a cluster with a leader. */
 const ADOPT_MS = 10_000;
 
 /** The next step of a first start. */
-export function decide(own: EmptyMember, view: View): Decision {
+export function decideEmpty(own: EmptyMember, view: View): Decision {
   const { reports } = view;
   assert(reports.length === own.members.length - 1, 'every other listed member was asked');
   switch (own.intent) {
@@ -90,10 +90,7 @@ function notListed(own: EmptyMember, { listed }: RunningPeer): string {
   );
 }
 
-function hasRun(
-  { location, remedies, recovery }: EmptyMember,
-  { memberId }: MemberAddress,
-): string {
+function hasRun({ location, remedies, recovery }: EmptyMember, { memberId }: PeerAddress): string {
   const remedy = describeLossRemedy(remedies.replace(memberId), recovery);
   return `Member ${memberId} has already started once, but ${location} has no data. ${remedy}`;
 }
@@ -207,14 +204,14 @@ function disputeAmong(peers: readonly RunningPeer[]): string | undefined {
 }
 
 function describeHolding({ listed, status }: RunningPeer): string {
-  const size = { revision: status.revision, keys: status.founding?.keys };
+  const size = { revision: status.revision ?? 0, keys: status.founding?.keys };
   return `${listed.name} is at ${describeSize(size)}`;
 }
 
 /** Describes the loss if the voters that may still have data are no majority. */
 function lostQuorum(
   { recovery }: EmptyMember,
-  list: MemberList | undefined,
+  list: PeerReport['list'],
   emptied: readonly string[],
 ): string | undefined {
   if (list === undefined || list.term === 0) return undefined;
@@ -249,7 +246,7 @@ function lostAll(own: EmptyMember, { reports, emptied, backups }: View): string 
   );
 }
 
-function namesOf(members: MemberList['members']): string {
+function namesOf(members: readonly PeerAddress[]): string {
   const names = members.map(({ name }) => name);
   return names.sort().join(', ');
 }
@@ -262,7 +259,11 @@ function describeWait(own: EmptyMember, reports: readonly PeerReport[]): string 
   const missing = reports.filter((each) => !isReady(each));
   if (missing.length === 0) return describeAll(own, reports);
   const texts = missing.map((each) => describeAll(own, [each]));
-  return describeMissingFounders(texts, own.location);
+  return (
+    `a first start needs every member, but ${texts.join(', and ')}. Start all members, or check ` +
+    `their addresses. If the cluster has run before, ${own.location} has lost its data: mount its ` +
+    'volume, or replace this member'
+  );
 }
 
 function describeAll(own: EmptyMember, reports: readonly PeerReport[]): string {
@@ -278,6 +279,7 @@ function describe(own: EmptyMember, report: PeerReport): string {
       ? 'is empty'
       : 'is empty, but its settings name other members or another cluster';
   }
+  if (report.hasSeenAsker !== undefined) return 'has run before, and no leader has called';
   const [peer] = runningPeers([report]);
   const isUnconfirmed = status.leaderId !== undefined && reason !== undefined;
   const lack = isUnconfirmed ? `names a leader, but a read failed (${reason})` : 'has no leader';

@@ -1,5 +1,5 @@
 /** Measures for how long a fact has held in consecutive rounds of questions. */
-import type { Condition } from './settings';
+import type { Condition } from './claims';
 
 /** A round has at most one fact. */
 export class LastingFacts {

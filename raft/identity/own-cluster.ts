@@ -3,10 +3,10 @@
  * (S68). An address alone does not show that, because addresses are reused. Nor need the cluster
  * have the ID that follows from the settings: a recovery changes it, and so does a longer list.
  */
-import { sharesHost } from '../../../base/peer-address';
-import { founderIdOf } from '../membership/founder-id';
-import type { MemberAddress } from '../../membership';
-import { ownEntry, type EmptyMember, type RunningPeer } from './settings';
+import { sharesHost } from '../../base/peer-address';
+import type { PeerAddress } from '../service/member-table';
+import { founderIdOf } from './founder-id';
+import { ownEntry, type EmptyMember, type RunningPeer } from './claims';
 
 /** Why the peer belongs to another cluster, as the end of a sentence. Undefined if it does not. */
 export function whyForeign(own: EmptyMember, peer: RunningPeer): string | undefined {
@@ -59,16 +59,16 @@ export function missingToken(
 }
 
 /** etcd's API adds a member under its ID, until it announces a name. */
-export function mayBeNamed(member: Omit<MemberAddress, 'address'>, name: string): boolean {
+export function mayBeNamed(member: Omit<PeerAddress, 'address'>, name: string): boolean {
   return member.name === name || member.name === `member-${member.memberId}`;
 }
 
-function isEntryOf(listed: MemberAddress, entry: MemberAddress): boolean {
+function isEntryOf(listed: PeerAddress, entry: PeerAddress): boolean {
   return sharesHost(entry.address, listed.address) && mayBeNamed(entry, listed.name);
 }
 
 /** One address can be written in several ways. */
-function mayBe(listed: MemberAddress, entry: MemberAddress): boolean {
+function mayBe(listed: PeerAddress, entry: PeerAddress): boolean {
   return entry.name === listed.name || isEntryOf(listed, entry);
 }
 

@@ -1,4 +1,4 @@
-/** Collects what the handshakes say about a member's directory, for `peer-verdict.ts` (R66). */
+/** Collects what the handshakes say about a member's directory, for `decide` (R66). */
 import type {
   Acceptor,
   CloseReason,
@@ -10,6 +10,7 @@ import type {
 } from '../../base/ports/network';
 import { CLOSE_CODES } from '../transport';
 import { OLD_COPY_CODES } from '../transport/peer-runs';
+import type { Handshakes } from './opened-member';
 
 const LOG_REJECTED: readonly number[] = [CLOSE_CODES.otherLog, ...OLD_COPY_CODES];
 
@@ -24,8 +25,6 @@ export class WatchedNetwork implements Network {
   /** The addresses whose last dial ended in a rejection. */
   readonly rejecters = new Set<string>();
   onRejection: () => void = () => undefined;
-  /** The address of a peer that has answered as a member of another cluster. */
-  stranger: string | undefined;
   /** Where a member of another cluster has connected from. */
   foreignCaller: string | undefined;
   readonly #network: Network;
@@ -46,9 +45,17 @@ export class WatchedNetwork implements Network {
     return [...this.#greeted.values()].some((it) => !it.isStranger);
   }
 
-  /** How many of the dialled addresses have answered as members of another cluster. */
-  get strangerCount(): number {
-    return [...this.#greeted.values()].filter((it) => it.isStranger).length;
+  /** What the peers have said so far. */
+  handshakes(isVoterAt: (address: string) => boolean): Handshakes {
+    const { rejection, hasMetOtherFounding, foreignCaller } = this;
+    return {
+      rejection,
+      hasMetOtherFounding,
+      foreignCaller,
+      isOldCopy: this.oldCopyCode !== undefined,
+      rejectingVoters: [...this.rejecters].filter(isVoterAt).length,
+      strangers: [...this.#greeted].flatMap(([address, it]) => (it.isStranger ? address : [])),
+    };
   }
 
   listen(address: string, accept: Acceptor): Promise<Listener> {
@@ -93,10 +100,7 @@ export class WatchedNetwork implements Network {
         // First, so that the member has the details that its verdict reports.
         handler.onClose(reason);
         this.#closed(link, reason, address);
-        if (reason.code === CLOSE_CODES.cluster) {
-          this.stranger = address;
-          this.#greeted.set(address, { isStranger: true });
-        }
+        if (reason.code === CLOSE_CODES.cluster) this.#greeted.set(address, { isStranger: true });
         contacted();
       },
     });

@@ -1,10 +1,8 @@
 /**
- * Decides from its peers' answers whether a member of either library has lost its directory (R66).
+ * Lets a member of either library hear its peers, and stops it if `decide` says so (R66).
  *
- * Peers reject such a member, but that does not stop one that needs none of them for a quorum.
- * So after a start a member serves nothing until it has checked with them. The peer that rejects
- * may be the one with the wrong directory, so a single one stops only an empty member, a sole voter
- * or an old copy. The verdict is saved, because the peers may be down at the next start.
+ * Peers reject a member that has lost its directory, but that does not stop one that needs none of
+ * them for a quorum. So after a start a member serves nothing until it has checked with them.
  */
 import { delay, type Clock } from '../../base/ports/clock';
 import { describeThrown } from '../../base/thrown';
@@ -12,8 +10,10 @@ import type { RaftSettings } from '../core';
 import { raftError } from '../errors';
 import { CLOSE_CODES } from '../transport';
 import { describeStaleIncarnation } from '../transport/peer-runs';
-import { redialMsOf } from './founders';
-import { REJECTED_FILE } from './rejected-file';
+import { REJECTED_FILE } from '../service/rejected-file';
+import { redialMsOf } from './claims';
+import { decide } from './decide';
+import type { OpenedMember, Verdict } from './opened-member';
 import type { WatchedNetwork } from './watched-network';
 
 /** How long a start waits for a peer that neither answers nor refuses the connection. */
@@ -35,6 +35,8 @@ export interface JudgedMember {
   readonly isVoterAt: (address: string) => boolean;
   /** Whether its program has ever written to it. May be false until its log is replayed. */
   readonly hasData: () => boolean;
+  /** See `OpenedMember.isIdNew`. */
+  readonly isIdNew?: boolean | undefined;
   /** Whether its first start has just waited for its peers to dial it. */
   readonly hasListened?: boolean | undefined;
   /** Says that the cluster rejects it, and how to replace it. */
@@ -50,7 +52,7 @@ export interface PeerVerdict {
 }
 
 /** The error for a member whose peer has another cluster id. */
-export function otherClusterError(directory: string, address: string): Error {
+function otherClusterError(directory: string, address: string): Error {
   return raftError(
     'RAFT_DIRECTORY_UNUSABLE',
     `${directory} and the member at ${address} belong to different clusters. All founders need ` +
@@ -62,49 +64,46 @@ export function otherClusterError(directory: string, address: string): Error {
 
 /** Starts watching for peers that reject the member. */
 export function checkWithPeers(member: JudgedMember): PeerVerdict {
-  const { directory, network, term, voterCount, isVoterAt, hasData } = member;
+  const { network, term, voterCount, isVoterAt, hasData, isIdNew } = member;
   const isNew = term() === 0;
-  let isStarting = true;
+  let phase: OpenedMember['phase'] = 'starting';
   let error: Error | undefined;
   const { promise: refused, resolve: refuse } = Promise.withResolvers<Error>();
   let hasEnded = false;
   const ended = Promise.allSettled([member.ended]).then(() => (hasEnded = true));
-  const isOverruled = (): boolean => {
-    if (network.oldCopyCode !== undefined) return true;
-    // A member with a log is judged afterwards, since it may still be replaying its membership.
-    if (isStarting) return isNew;
-    const voters = voterCount();
-    const against = [...network.rejecters].filter(isVoterAt).length;
-    return term() === 0 || voters === 1 || against > Math.max(1, voters / 2);
-  };
   const judge = (): void => {
-    const isEmptyBesideOther = !isStarting && network.hasMetOtherFounding && !hasData();
-    const rejection = network.rejection ?? (isEmptyBesideOther ? '' : undefined);
-    if (hasEnded || error !== undefined || rejection === undefined) return;
-    if (isOverruled()) {
-      refuse((error = refuseForGood(member, rejection)));
-    } else if (!isStarting && !hasData()) {
-      // Emptied founders may have raised their term. Not saved: a healthy log may be unapplied.
-      const hint = 'If the peer has the wrong directory, stop it and start this member again.';
-      error = raftError('RAFT_DIRECTORY_UNUSABLE', `${member.rejectedText()} ${hint} ${rejection}`);
-      refuse(error);
-    }
+    if (hasEnded || error !== undefined) return;
+    const own = {
+      phase,
+      isNew,
+      isIdNew,
+      term: term(),
+      voterCount: voterCount(),
+      hasData: hasData(),
+    };
+    const verdict = decide(own, network.handshakes(isVoterAt));
+    if (verdict.kind === 'stop') refuse((error = obey(member, verdict)));
   };
   network.onRejection = judge;
   judge();
   const mayHaveForgotten = voterCount() === 1 || (voterCount() > 0 && (isNew || !hasData()));
   const mustListen = mayHaveForgotten && member.hasListened !== true;
   const checked = waitForPeers(member, mustListen, Promise.race([refused, ended])).then(() => {
-    if (hasEnded) return error;
-    isStarting = false;
+    phase = 'checked';
     judge();
-    // A member with data must still serve while a misconfigured process dials it.
-    if (network.foreignCaller !== undefined && voterCount() === 1 && !hasData()) {
-      refuse((error ??= otherClusterError(directory, network.foreignCaller)));
-    }
+    phase = 'serving';
     return error;
   });
   return { checked, refused };
+}
+
+function obey(member: JudgedMember, verdict: Verdict & { kind: 'stop' }): Error {
+  if ('otherClusterAt' in verdict)
+    return otherClusterError(member.directory, verdict.otherClusterAt);
+  const { rejection, isFinal } = verdict;
+  if (isFinal) return refuseForGood(member, rejection);
+  const hint = 'If the peer has the wrong directory, stop it and start this member again.';
+  return raftError('RAFT_DIRECTORY_UNUSABLE', `${member.rejectedText()} ${hint} ${rejection}`);
 }
 
 /** Peers that the member has forgotten dial it at least once per election timeout (N8). */

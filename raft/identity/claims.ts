@@ -1,8 +1,48 @@
-/** What a member without data knows of itself, sees of its peers, and concludes (S68). */
-import { assert } from '../../../base/assert';
-import type { LogMarks } from '../../founding';
-import type { MemberStatus } from '../../member-status';
-import type { MemberAddress, MemberList } from '../../membership';
+/** What a member without data knows of itself, hears of its peers, and concludes (S68). */
+import { assert } from '../../base/assert';
+import type { LogMarks } from '../../base/log-marks';
+import type { RaftSettings } from '../core';
+import type { PeerAddress } from '../service/member-table';
+
+/** What a peer says about itself. */
+export interface Claim {
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly name: string;
+  /** `empty` until it has founded or joined a cluster, and then its role in Raft. */
+  readonly role: string;
+  readonly term: number;
+  readonly appliedIndex: number;
+  readonly leaderId?: string | undefined;
+  readonly revision?: number;
+  readonly founding?: {
+    /** An empty peer shows its future log, and then all that it proposes to found with. */
+    readonly logs: LogMarks;
+    readonly keys?: number;
+    /** The digest of its cluster's token. Empty if that is known to have none. */
+    readonly token?: string;
+    /** Why an empty peer founds no cluster. */
+    readonly objection?: string | undefined;
+  };
+}
+
+/** A member in a peer's table. */
+export interface ListedMember extends PeerAddress {
+  readonly role: string;
+  /** Undefined before its first contact. */
+  readonly logId: string | undefined;
+  /** The leader has heard from it within the last election timeout. */
+  readonly isActive: boolean;
+}
+
+/** The cluster as one peer knows it. */
+interface ClaimedMembers {
+  /** The peer itself. */
+  readonly memberId: string;
+  readonly leaderId: string | undefined;
+  readonly term: number;
+  readonly members: readonly ListedMember[];
+}
 
 /**
  * What the settings ask of a member without data.
@@ -19,14 +59,14 @@ export interface EmptyMember {
   readonly intent: Intent;
   readonly name: string;
   /** All listed members, this one included, with the IDs that they would have as founders. */
-  readonly members: readonly MemberAddress[];
+  readonly members: readonly PeerAddress[];
   /** The ID of the cluster that it would found. */
   readonly clusterId: string;
   /** The ID of the cluster that it belongs to, if a file has that. Then no other is its own. */
   readonly knownClusterId?: string | undefined;
   /** The cluster that it has begun to change. That may no longer list it. */
   readonly healingClusterId?: string | undefined;
-  /** See `MemberFounding.token`. Undefined for the default. */
+  /** The digest of its cluster's token. Undefined for the default. */
   readonly token?: string | undefined;
   /** False if it knows that the cluster has run. */
   readonly mayFound: boolean;
@@ -51,19 +91,21 @@ export interface Remedies {
 
 /** What responded at a listed peer's address. */
 export interface PeerReport {
-  readonly listed: MemberAddress;
-  readonly status?: MemberStatus;
-  readonly list?: MemberList | undefined;
+  readonly listed: PeerAddress;
+  readonly status?: Claim;
+  readonly list?: ClaimedMembers | undefined;
   /** The list was read after a read barrier, so it has every committed change. */
   readonly isCurrent?: boolean;
+  /** For a peer that sends no list: whether it has recorded a log of the member that asks. */
+  readonly hasSeenAsker?: boolean;
   /** Why there is no status, or no current list. */
   readonly reason?: string | undefined;
 }
 
 /** The report of a member that has a cluster's state, or is waiting for it. */
 export interface RunningPeer extends PeerReport {
-  readonly status: MemberStatus;
-  readonly list: MemberList;
+  readonly status: Claim;
+  readonly list: ClaimedMembers;
 }
 
 /** What the member's backup directory has of the cluster that it would found. */
@@ -96,7 +138,7 @@ export type Action =
   /** Offer to found the cluster with these logs, and ask again. */
   | { readonly kind: 'propose'; readonly logs: LogMarks; readonly reason: string }
   | { readonly kind: 'found'; readonly logs: LogMarks }
-  | { readonly kind: 'adopt'; readonly peer: RunningPeer; readonly entry: MemberAddress }
+  | { readonly kind: 'adopt'; readonly peer: RunningPeer; readonly entry: PeerAddress }
   | { readonly kind: 'join'; readonly clusterId: string }
   | { readonly kind: 'replace'; readonly peer: RunningPeer; readonly leaderAddress: string };
 
@@ -113,8 +155,21 @@ export type Decision = Action & { readonly once?: Condition };
 /** How long a silence or a loss must last. A new leader, for one, has heard from no peer yet. */
 export const CONFIRM_MS = 3_000;
 
+/** Time for a peer to connect, once it dials. */
+const CONNECT_MS = 250;
+
+/** Within this time, a member is dialled by every running peer that knows it (N8). */
+export function redialMsOf({ electionTimeoutTicks, tickMs }: RaftSettings): number {
+  return electionTimeoutTicks * tickMs + CONNECT_MS;
+}
+
+/** Whether the peer has no data, and no identity yet. */
+export function isEmpty({ status }: PeerReport): boolean {
+  return status?.role === 'empty';
+}
+
 /** The member's own entry in its settings. */
-export function ownEntry({ members, name }: EmptyMember): MemberAddress {
+export function ownEntry({ members, name }: EmptyMember): PeerAddress {
   const own = members.find((each) => each.name === name);
   assert(own !== undefined, 'the settings list the member itself', { name });
   return own;

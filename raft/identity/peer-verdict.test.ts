@@ -10,7 +10,7 @@ import { checkWithPeers } from './peer-verdict';
 import { WatchedNetwork } from './watched-network';
 
 /** A member on simulated time, whose known peers answer at once. */
-function judged(facts: { term: number; voters: number; hasData?: boolean }) {
+function judged(facts: { term: number; voters: number; hasData?: boolean; isIdNew?: boolean }) {
   const simulator = new Simulator('verdict');
   const process = simulator.process('a');
   let dialled: LinkHandler | undefined;
@@ -33,6 +33,7 @@ function judged(facts: { term: number; voters: number; hasData?: boolean }) {
     voterCount: () => facts.voters,
     isVoterAt: (address) => address !== 'learner',
     hasData: () => facts.hasData ?? false,
+    isIdNew: facts.isIdNew,
     rejectedText: () => '',
   });
   const pass = (ms: number) =>
@@ -131,4 +132,22 @@ t.test('a caller from another founding stops only a member without data (S69)', 
     network.onRejection();
     t.equal(await stopsWithin(1), !hasData);
   }
+});
+
+t.test('another cluster at its peers stops only a member that may have the wrong ID', async (t) => {
+  const stops = async (
+    facts: { voters: number; isIdNew?: boolean },
+    at: string,
+    hasData = true,
+  ) => {
+    const { reject, stopsWithin } = judged({ ...facts, term: 1, hasData });
+    for (const address of at) reject(address, CLOSE_CODES.cluster);
+    return stopsWithin(5_000);
+  };
+  t.ok(await stops({ voters: 3, isIdNew: true }, 'bc'));
+  t.notOk(await stops({ voters: 3, isIdNew: true }, 'b'), 'the rest is a quorum');
+  t.notOk(await stops({ voters: 3, isIdNew: false }, 'bc'));
+  t.ok(await stops({ voters: 3, isIdNew: false }, 'b', false));
+  t.ok(await stops({ voters: 1, isIdNew: false }, 'b'));
+  t.notOk(await stops({ voters: 1 }, 'b'), 'its ID follows from a name');
 });
