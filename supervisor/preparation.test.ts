@@ -18,22 +18,12 @@ t.test("a cluster in a single member's directory warns at every start", async (t
   for (const line of lines) t.match(line, /^warning: .*member also holds a single member's data/);
 });
 
-t.test('no new cluster is created beside the backups of an earlier one (S68)', async (t) => {
-  const named = (owner: string) => ({ [`keelson-${owner}-20260131T120000Z.snapshot`]: 'damaged' });
-  const id = '00000000000000c1';
-  const ofMoved = named(`${id}-00000000000000d2`);
-  const root = t.testdir({ data: {}, ofUp: named(id), ofMoved, ofServe: named(`${id}-a`) });
+t.test("a new cluster is created beside another's backups", async (t) => {
+  const backups = { 'keelson-00000000000000c1-20260131T120000Z.snapshot': 'a backup' };
+  const root = t.testdir({ data: {}, backups });
   const paths = dataPaths(`${root}/data`);
-  const ensure = (backups: string) =>
-    ensureClusterFile({ replicas: 1, backupDir: `${root}/${backups}` } as ClusterOptions, paths);
-  await t.rejects(
-    ensure('ofUp'),
-    /has no cluster, but .*ofUp has the backup of one.* mount it.* restore .*ofUp.keelson-/,
-  );
-  await t.rejects(ensure('ofMoved'), /has the backup of one/);
-  t.notOk(existsSync(paths.cluster));
-  await t.resolves(ensure('ofServe'));
-  await t.resolves(ensure('ofUp'), 'a cluster that exists starts');
+  await ensureClusterFile({ replicas: 1, backupDir: `${root}/backups` } as ClusterOptions, paths);
+  t.ok(existsSync(paths.cluster));
 });
 
 t.test('a cluster that has lost most replicas names what remains of it', async (t) => {

@@ -126,11 +126,6 @@ export async function ensureClusterFile(
   if (existing === undefined) {
     rejectUnfinishedRestore(paths.root);
     await rejectOrphanedReplicas(paths);
-    if (options.backupDir !== undefined && !isInEtcd) {
-      const { rejectBackupsOfUp } =
-        require('../backup/read/earlier-backups') as typeof import('../backup/read/earlier-backups');
-      await rejectBackupsOfUp(options.backupDir, paths.root);
-    }
     const { random } = systemRandom();
     const count = isInEtcd ? 0 : (options.replicas ?? DEFAULT_REPLICAS);
     const cluster: ClusterFile = {

@@ -1,6 +1,7 @@
 /** Produces the files that a member sends to `etcdctl snapshot save`. */
 import type { Cancel, Clock } from '../../base/ports/clock';
 import type { Logger } from '../../base/ports/logger';
+import { lineageOfReading } from '../file/lineage';
 import { loggedProgress, type OnProgress } from '../file/progress';
 import { storeError } from '../../store/errors';
 import { GrpcError } from '../../store/etcd/grpc';
@@ -57,7 +58,11 @@ export class Downloads {
     let cancelTimeout: Cancel | undefined;
     try {
       reading = await open();
-      const head = { madeMs: clock.wallMs(), header: reading.header };
+      const head = {
+        madeMs: clock.wallMs(),
+        header: reading.header,
+        lineage: lineageOfReading(reading),
+      };
       const file = await encodeEtcdFile(head, piecesOf(reading, signal, onProgress), spool);
       let remainingBytes = file.bytes;
       for await (const piece of file.pieces) {

@@ -25,7 +25,7 @@ const WRITE_BYTES = 1024 * 1024;
  * have today's format. `spool` must be empty, and stay open while the result is read.
  */
 export async function encodeEtcdFile(
-  { madeMs, header }: SnapshotFileHead,
+  { madeMs, header, lineage }: SnapshotFileHead,
   state: AsyncIterable<Uint8Array>,
   spool: Spool,
 ): Promise<SizedStream> {
@@ -41,7 +41,8 @@ export async function encodeEtcdFile(
   }
   check.finish();
   buckets.finish();
-  const origin = { clusterId, madeMs, revision, compactRevision, keys, logs: buckets.logs() };
+  const logs = buckets.logs();
+  const origin = { clusterId, madeMs, revision, compactRevision, keys, logs, lineage };
   const { bytes, head } = writer.finish(encodeOrigin(origin));
   await spool.append(writer.take());
   return { bytes: bytes + HASH_BYTES, pieces: withChecksum(head, await spool.finish()) };
@@ -50,7 +51,7 @@ export async function encodeEtcdFile(
 /** Writes a snapshot of any release atomically, and resolves with the size once it is durable. */
 export function writeEtcdFile(
   path: string,
-  { madeMs, header }: SnapshotFileHead,
+  { madeMs, header, lineage }: SnapshotFileHead,
   state: AsyncIterable<Uint8Array>,
   beforeReplace?: BeforeReplace,
 ): Promise<number> {
@@ -59,7 +60,7 @@ export function writeEtcdFile(
     const spool = new Spool(disk);
     try {
       const file = await encodeEtcdFile(
-        { madeMs, header: current.header },
+        { madeMs, header: current.header, lineage },
         current.pieces(),
         spool,
       );

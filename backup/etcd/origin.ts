@@ -3,6 +3,7 @@
  * outside the buckets: there it would pass into etcd's own snapshots, and describe an older state.
  */
 import type { LogMarks } from '../../store/founding';
+import type { BackupLineage } from '../file/lineage';
 import { NOTE_OFFSET } from './bbolt-writer';
 
 /** The state that a file was written from. */
@@ -12,8 +13,10 @@ export interface Origin {
   readonly revision: number;
   readonly compactRevision: number;
   readonly keys: number;
-  /** Tells foundings with one cluster ID apart. Absent up to 0.9.0. */
+  /** One for each member. Absent up to 0.9.0. */
   readonly logs?: LogMarks;
+  /** Only its last term, which is enough to know it as an ancestor. Absent up to 0.10.0. */
+  readonly lineage?: BackupLineage | undefined;
   /** The member had no leader. Only releases up to 0.9.0 sent such a file. */
   readonly mayBeStale?: boolean;
 }
@@ -26,7 +29,11 @@ const MARKER = 'keelson backup ';
 const LOGS_MAX = 64;
 
 export function encodeOrigin(origin: Origin): Uint8Array {
-  const noted = { ...origin, logs: origin.logs?.slice(0, LOGS_MAX) };
+  const lineage = origin.lineage && {
+    ...origin.lineage,
+    starts: origin.lineage.starts.slice(0, 1),
+  };
+  const noted = { ...origin, logs: origin.logs?.slice(0, LOGS_MAX), lineage };
   return Buffer.from(`${MARKER}${JSON.stringify(noted)}\n`);
 }
 

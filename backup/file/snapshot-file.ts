@@ -2,14 +2,14 @@
  * A snapshot of the store in a file. All numbers are big-endian.
  *
  *   0     8 bytes   "keelsnap"
- *   8     u32       version of the format: 3. With a state of an old layout it is 1, or 2 with
- *                   padding, which releases up to 0.6.0 sent.
+ *   8     u32       version of the format: 2 with padding, and otherwise 3, or 1 with a state of
+ *                   an old layout
  *   12    u32       length n of the state's header
  *   16    u64       creation time: milliseconds since 1970
  *   24    n bytes   the state's header (snapshot-format.ts), with its own checksum
  *   24+n  u32       crc32 of all before
  *   28+n            the state: records, each with its own checksum
- *         p bytes   with padding: zeros, the last two bytes are u16 p
+ *         p bytes   with padding: the lineage (padding.ts), and u16 p
  *   -32   32 bytes  SHA-256 of all before
  *
  * The file is renamed into place once it is complete and synced, so an interrupted transfer never
@@ -25,6 +25,8 @@ import { replaceFile, syncFile } from '../../base/files/durable';
 import { pacedWriteback } from '../../base/files/writeback';
 import { isStoreError } from '../../store/errors';
 import { backupCheckOf, type BackupCheck } from './backup-check';
+import type { BackupLineage } from './lineage';
+import { decodePadding, encodePadding, PADDING_BYTES_MAX } from './padding';
 import type { OnProgress } from './progress';
 
 /** The first bytes of a snapshot file. */
@@ -35,22 +37,18 @@ const BBOLT_MAGIC = Uint8Array.of(0xed, 0xda, 0x0c, 0xed);
 const PACKED = /^(1f8b|504b0304|fd377a585a00|28b52ffd|425a68)/;
 const LEGACY_VERSION = 1;
 const PADDED_VERSION = 2;
-/**
- * The version rises with the state's layout. An older release then passes over the file among its
- * scheduled backups, whereas a state's header that it cannot decode would fail them all.
- */
 const VERSION = 3;
-const PADDING_LENGTH_BYTES = 2;
 const FIXED_BYTES = 24;
-const TRAILER_BYTES = 32;
+export const TRAILER_BYTES = 32;
 /** Headers are a few hundred bytes. A huge length is corruption, and must not be allocated. */
 const HEADER_BYTES_MAX = 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 
-/** The fields that precede the state in a snapshot file. */
+/** What a snapshot file has besides the state. */
 export interface SnapshotFileHead {
   readonly madeMs: number;
   readonly header: Uint8Array;
+  readonly lineage?: BackupLineage | undefined;
 }
 
 /** A snapshot file whose header has been verified. The rest has not. */
@@ -121,12 +119,17 @@ async function* snapshotBytes(
   head: SnapshotFileHead,
   pieces: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const start = encodeHead(head, VERSION);
+  const start = encodeHead(head, head.lineage === undefined ? VERSION : PADDED_VERSION);
   const hash = createHash('sha256').update(start);
   yield start;
   for await (const piece of pieces) {
     hash.update(piece);
     yield piece;
+  }
+  if (head.lineage !== undefined) {
+    const padding = encodePadding(head.lineage);
+    hash.update(padding);
+    yield padding;
   }
   yield hash.digest();
 }
@@ -175,9 +178,10 @@ export async function openSnapshotFile(path: string): Promise<SnapshotFile> {
       throw damaged(path, 0, 'header checksum mismatch');
     }
     const header = head.subarray(FIXED_BYTES, end);
-    const paddingBytes = version === PADDED_VERSION ? await readPaddingLength(file, size) : 0;
+    const padding =
+      version === PADDED_VERSION ? await readPadding(file, size) : { paddingBytes: 0 };
     const madeMs = Number(view.getBigUint64(16));
-    return { path, version, bytes: size, madeMs, header, paddingBytes };
+    return { path, version, bytes: size, madeMs, header, ...padding };
   });
 }
 
@@ -290,11 +294,13 @@ export function trailingDigest(
   });
 }
 
-/** A corrupt length is detected later, by the checksums. */
-async function readPaddingLength(file: FileHandle, size: number): Promise<number> {
-  const at = size - TRAILER_BYTES - PADDING_LENGTH_BYTES;
-  const length = await read(file, Math.max(0, at), PADDING_LENGTH_BYTES);
-  return length.length < PADDING_LENGTH_BYTES ? 0 : Buffer.from(length).readUInt16BE();
+async function readPadding(
+  file: FileHandle,
+  size: number,
+): Promise<ReturnType<typeof decodePadding>> {
+  const end = Math.max(0, size - TRAILER_BYTES);
+  const length = Math.min(end, PADDING_BYTES_MAX);
+  return decodePadding(Buffer.from(await read(file, end - length, length)));
 }
 
 function encodeHead({ madeMs, header }: SnapshotFileHead, version: number): Uint8Array {

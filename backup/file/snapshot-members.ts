@@ -11,17 +11,6 @@ export async function readSnapshotMembers(file: SnapshotFile): Promise<readonly 
   return membersAtEnd(file.header, Buffer.from(await readStateEnd(file, END_BYTES)));
 }
 
-/** The members of a stream, in which one cannot seek. Other bytes may follow its state. */
-export async function streamedMembers(
-  header: Uint8Array,
-  pieces: AsyncIterable<Uint8Array>,
-): Promise<readonly MemberRecord[]> {
-  if (!isLegacySnapshot(header)) return membersAtStart(pieces);
-  let end = Buffer.alloc(0);
-  for await (const piece of pieces) end = Buffer.concat([end, piece]).subarray(-END_BYTES);
-  return membersAtEnd(header, end);
-}
-
 /** Leases, users and roles precede the members, and may fill any number of pieces. */
 async function membersAtStart(pieces: AsyncIterable<Uint8Array>): Promise<MemberRecord[]> {
   const members: MemberRecord[] = [];

@@ -14,6 +14,7 @@ import type { LogMarks } from '../../store/founding';
 import type { MemberAddress } from '../../store/membership';
 import { recordedLogs } from '../../store/replica';
 import { decodeSnapshotHeader } from '../../store/state';
+import type { BackupIdentity, BackupPosition } from './own-backups';
 
 /** A regular file with the name of a backup. */
 export interface BackupFile {
@@ -24,9 +25,7 @@ export interface BackupFile {
 }
 
 /** What a backup says about itself. */
-export interface BackupContent {
-  readonly clusterId: string;
-  readonly revision: number;
+export interface BackupContent extends BackupIdentity, BackupPosition {
   readonly bytes: number;
   readonly members: readonly MemberAddress[];
   readonly logs: LogMarks;
@@ -66,7 +65,9 @@ export async function readBackup(path: string): Promise<BackupContent | undefine
     const { clusterId, applied } = decodeSnapshotHeader(path, file.header);
     const members = await readSnapshotMembers(file);
     const logs = recordedLogs(members);
-    return { clusterId, revision: applied.revision, bytes: file.bytes, members, logs };
+    const { revision, index, term } = applied;
+    const { bytes, lineage } = file;
+    return { clusterId, revision, index, term, lineage, bytes, members, logs };
   } catch (error) {
     if (error instanceof CommandError) return undefined;
     throw error;

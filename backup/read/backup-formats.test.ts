@@ -8,6 +8,7 @@ import { writeSnapshotFile } from '../file/snapshot-file';
 import type { KeyRange } from '../../store/kv';
 import { ALL, Bench, CLUSTER, put, remove } from '../../store/state/test-support';
 import { LOG_ID, MEMBER } from '../test-support/small-backups';
+import { readBackup } from './backup-files';
 import { readBackupIdentity } from './backup-identity';
 import { withBackupVersions } from './backup-versions';
 import { restoreMember } from '../restore/restore';
@@ -67,13 +68,11 @@ t.test('every format is identified, verified, listed and restored alike', async 
   const names = ['current', 'current.db', 'released', 'released.db'];
   t.same(readdirSync(directory).sort(), names, 'a conversion leaves nothing else');
   t.ok(readFileSync(pathOf('current.db')).equals(readFileSync(pathOf('released.db'))));
-  const logs = (await readBackupIdentity(pathOf('current')))?.logs;
-  t.equal(logs?.length, 1);
   for (const name of names) {
     const path = pathOf(name);
     writeFileSync(`${path}.gz`, gzipSync(readFileSync(path)));
     for (const each of [path, `${path}.gz`]) {
-      t.has(await readBackupIdentity(each), { clusterId: CLUSTER, revision: 6, logs }, each);
+      t.has(await readBackupIdentity(each), { clusterId: CLUSTER, lineage: undefined }, each);
     }
     t.has(await inspectSnapshot(path), {
       revision: 6,
@@ -112,7 +111,5 @@ t.test('the members are found behind more than a piece of leases', async (t) => 
   const path = join(t.testdir(), 'backup');
   await save(path, 60_000);
   t.ok(readFileSync(path).length > 1024 * 1024);
-  writeFileSync(`${path}.gz`, gzipSync(readFileSync(path), { level: 1 }));
-  for (const each of [path, `${path}.gz`])
-    t.equal((await readBackupIdentity(each))?.logs.length, 1);
+  t.equal((await readBackup(path))?.logs.length, 1);
 });

@@ -1,12 +1,11 @@
-/** Reads which store and revision a backup is of, in keelson's format or etcd's, also in gzip. */
+/** Reads which store and history a backup is of, in keelson's format or etcd's, also in gzip. */
 import { createReadStream } from 'node:fs';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { systemCode } from '../../base/node/errors';
 import { isStoreError } from '../../store';
-import { stateHeaderIn, stateOffset } from '../file/snapshot-file';
-import { streamedMembers } from '../file/snapshot-members';
-import { recordedLogs } from '../../store/replica/membership/log-mark';
+import { decodePadding, PADDING_BYTES_MAX } from '../file/padding';
+import { stateHeaderIn, TRAILER_BYTES } from '../file/snapshot-file';
 import { decodeSnapshotHeader } from '../../store/state';
 import { readBackup } from './backup-files';
 import type { BackupIdentity } from './own-backups';
@@ -34,26 +33,26 @@ export async function readBackupIdentity(path: string): Promise<BackupIdentity |
 function notedIdentity(head: Buffer): BackupIdentity | undefined {
   const text = head.toString('latin1');
   if (!hasOrigin(text)) return undefined;
-  const { clusterId, revision, logs = [] } = decodeOrigin(text);
-  return { clusterId, revision, logs };
+  const { clusterId, lineage } = decodeOrigin(text);
+  return { clusterId, lineage };
 }
 
 /** `head` is the start of the inflated file. */
 async function gzippedIdentity(path: string, head: Buffer): Promise<BackupIdentity | undefined> {
   const header = stateHeaderIn(head);
   if (header === undefined) return notedIdentity(head);
-  const { clusterId, applied } = decodeSnapshotHeader(path, header);
-  const members = await streamedMembers(header, inflatedFrom(path, stateOffset(header)));
-  return { clusterId, revision: applied.revision, logs: recordedLogs(members) };
+  const { clusterId } = decodeSnapshotHeader(path, header);
+  const end = await inflatedEnd(path, PADDING_BYTES_MAX + TRAILER_BYTES);
+  return { clusterId, lineage: decodePadding(end.subarray(0, -TRAILER_BYTES)).lineage };
 }
 
-async function* inflatedFrom(path: string, start: number): AsyncGenerator<Uint8Array> {
+async function inflatedEnd(path: string, length: number): Promise<Buffer> {
   const gunzip = createGunzip({ chunkSize: CHUNK_BYTES });
   // An error of either stream ends the loop below.
   pipeline(createReadStream(path, { highWaterMark: CHUNK_BYTES }), gunzip, () => undefined);
-  let at = 0;
+  let end = Buffer.alloc(0);
   for await (const chunk of gunzip as AsyncIterable<Buffer>) {
-    yield chunk.subarray(Math.max(0, start - at));
-    at += chunk.length;
+    end = Buffer.concat([end, chunk.subarray(-length)]).subarray(-length);
   }
+  return end;
 }

@@ -6,7 +6,7 @@ import { sharesHost } from '../../base/peer-address';
 import { compareFoundings } from '../../store/founding';
 import type { FirstStartOptions } from '../../store/replica';
 import { backupFiles, readBackup, type BackupContent, type BackupFile } from './backup-files';
-import { EMPTY_REVISION } from './own-backups';
+import { EMPTY_REVISION, supersedes } from './own-backups';
 
 type Settings = Pick<FirstStartOptions, 'clusterId' | 'name' | 'members'>;
 type Search = () => Promise<string | undefined>;
@@ -17,37 +17,11 @@ interface Found {
   readonly content: BackupContent | undefined;
 }
 
-/** A cluster's ID, and that of a copied or moved directory. Other forms add a member's name. */
-const OWNER_OF_UP = /^[0-9a-f]{16}(-[0-9a-f]{16})?$/;
-
 /**
  * Returns a search for the file to restore, or for a text that lists those to choose from. It can
  * be repeated, since the directory may be mounted late too. It rejects after an I/O error.
  */
 export function earlierBackupFinder(directory: string, settings: Settings): Search {
-  return finder(directory, (file) => ofCluster(file, settings));
-}
-
-/**
- * Throws if `keelson up` must create no cluster in `dataDir`. A lost data directory takes the
- * cluster's ID with it, so the backups of any such cluster may be its own.
- */
-export async function rejectBackupsOfUp(directory: string, dataDir: string): Promise<void> {
-  const file = await finder(directory, ofUp)();
-  if (file === undefined) return;
-  throw new CommandError(
-    `${dataDir} has no cluster, but ${directory} has the backup of one. If a volume is missing, ` +
-      'mount it. To start empty on purpose, move the backups aside, or set another --backup-dir. ' +
-      'If the data is lost, restore it. If you have a copy of the lost pki/, pass the directory ' +
-      'that holds it as --keep-clients, so that kubeconfigs and tokens stay valid. Choose an ' +
-      `empty --data-dir for keelson snapshot restore ${file}`,
-  );
-}
-
-function finder(
-  directory: string,
-  ifOwn: (file: BackupFile) => Promise<Found | undefined>,
-): Search {
   const verdicts = new Map<string, Found | undefined>();
   return async () => {
     const files = await backupFiles(directory).catch((error: unknown) => {
@@ -58,7 +32,9 @@ function finder(
     if (files.length === 0) await rejectBrokenLink(directory);
     const own: Found[] = [];
     for (const file of files.toReversed()) {
-      const found = verdicts.has(file.path) ? verdicts.get(file.path) : await ifOwn(file);
+      const found = verdicts.has(file.path)
+        ? verdicts.get(file.path)
+        : await ofCluster(file, settings);
       verdicts.set(file.path, found);
       if (found !== undefined) own.push(found);
     }
@@ -71,6 +47,8 @@ function covering({ content: older }: Found): (newer: Found) => boolean {
   return ({ content: newer }) => {
     if (older === undefined || older.revision <= EMPTY_REVISION) return true;
     if (newer?.clusterId !== older.clusterId || newer.revision < older.revision) return false;
+    // Without a lineage, the advice would otherwise list every file.
+    if (older.lineage !== undefined) return supersedes(newer, older);
     return compareFoundings(newer.logs, older.logs) !== 'other';
   };
 }
@@ -93,12 +71,6 @@ async function rejectBrokenLink(directory: string): Promise<void> {
   const isLink = (await lstat(directory).catch(() => undefined))?.isSymbolicLink() === true;
   if (!isLink || (await stat(directory).catch(() => undefined)) !== undefined) return;
   throw new CommandError(`${directory} is a link whose target is missing`);
-}
-
-async function ofUp({ path, owner, isPartial }: BackupFile): Promise<Found | undefined> {
-  if (isPartial || !OWNER_OF_UP.test(owner)) return undefined;
-  // An empty one counts too: it is the only one until the first interval ends.
-  return { path, content: await readBackup(path) };
 }
 
 /** The cluster has another ID than its settings give if it has grown, or was recovered. */

@@ -1,11 +1,12 @@
-/** Decides which backups belong to a cluster, and which may be deleted or replaced (S69, S91). */
+/** Decides which backups may be deleted or replaced, and which a member lacks (S91). */
 import { assert } from '../../base/assert';
-import { compareFoundings, type LogMarks } from '../../store/founding';
+import type { SoleLog } from '../../store/replica';
+import { isAncestor, lineageAt, shareElection, type BackupLineage } from '../file/lineage';
 
 /** What these decisions need to know of a backup that has the cluster's ID. */
 export interface JudgedBackup {
-  readonly revision: number;
-  readonly logs: LogMarks;
+  /** Absent up to 0.10.0. Nothing then shows which history it is of. */
+  readonly lineage?: BackupLineage | undefined;
 }
 
 /** Which state of which store a backup has. */
@@ -13,58 +14,56 @@ export interface BackupIdentity extends JudgedBackup {
   readonly clusterId: string;
 }
 
+/** The last entry that a backup includes. */
+export interface BackupPosition extends JudgedBackup {
+  readonly revision: number;
+  readonly index: number;
+  readonly term: number;
+}
+
 /** A store that has never been written to is at this revision. */
 export const EMPTY_REVISION = 1;
 
-/**
- * The backups of the founding with `logs`, from a list that has the oldest first. Members are
- * replaced over time, so a backup may share a log only with a later one of the same founding.
- */
-export function ofFounding<T extends JudgedBackup>(
-  logs: LogMarks,
-  backups: readonly T[],
-): readonly T[] {
-  const known = new Set(logs);
-  const own: T[] = [];
-  for (const backup of backups.toReversed()) {
-    if (!isBlank(backup) && compareFoundings([...known], backup.logs) !== 'same') continue;
-    for (const mark of backup.logs) known.add(mark);
-    own.unshift(backup);
-  }
-  return own;
+/** Whether `newer` is known to be the same or a later state of the history that `older` is from. */
+export function supersedes(newer: BackupIdentity, older: BackupIdentity): boolean {
+  return newer.clusterId === older.clusterId && continues(newer, older);
 }
 
-/** The backups to delete, so that `keep` of the founding remain with `newest` among them. */
+function continues({ lineage: newer }: JudgedBackup, { lineage: older }: JudgedBackup): boolean {
+  return newer !== undefined && older !== undefined && isAncestor(older, newer);
+}
+
+/**
+ * The backups to delete, so that `keep` of the history of `newest` remain. `older` has the oldest
+ * first. A lineage has only the last terms, so an ancestor may be known only to a later one.
+ */
 export function displacedBy<T extends JudgedBackup>(
   newest: JudgedBackup,
   older: readonly T[],
   keep: number,
 ): readonly T[] {
   assert(keep >= 1, 'the newest backup is kept', { keep });
-  const own = ofFounding(newest.logs, older);
-  const surplus = own.slice(0, Math.max(0, own.length + 1 - keep));
-  // A cluster that was started from old copies of its directories has the same logs, but less data.
-  // Its revision catches up, so the two backups around such a fall stay for good: the first has the
-  // lost writes, and the second is the only record of the fall.
-  const revisions = [...own, newest].map(({ revision }) => revision);
-  const fallsAfter = (at: number): boolean => (revisions[at] ?? 0) > (revisions[at + 1] ?? 0);
-  return surplus.filter(
-    ({ revision }, at) => revision <= newest.revision && !fallsAfter(at) && !fallsAfter(at - 1),
-  );
+  const own: T[] = [];
+  for (const backup of older.toReversed()) {
+    if ([newest, ...own].some((later) => continues(later, backup))) own.push(backup);
+  }
+  return own.slice(keep - 1).reverse();
 }
 
 /**
- * Whether `newer` is the same or a later state of the store that `older` is from. The cluster ID
- * alone does not show that: a store that starts empty from the same settings has it again.
+ * Whether a backup of a sole member's own log shows that the member is on an old copy. After a
+ * fork, each side has writes of its own, as a copy has that runs beside its original.
  */
-export function supersedes(newer: BackupIdentity, older: BackupIdentity): boolean {
-  if (newer.clusterId !== older.clusterId || newer.revision < older.revision) return false;
-  // A store in memory has no log, and each of its saves would otherwise leave a file.
-  const areInMemory = newer.logs.length === 0 && older.logs.length === 0;
-  return areInMemory || isBlank(older) || compareFoundings(newer.logs, older.logs) === 'same';
-}
-
-/** Taken in a cluster's first moment. Whichever founding that was, nothing is lost with it. */
-function isBlank({ revision, logs }: JudgedBackup): boolean {
-  return logs.length === 0 && revision <= EMPTY_REVISION;
+export function isAheadOf(backup: BackupPosition, member: SoleLog): boolean {
+  const own = lineageAt(member.lastIndex, member.starts);
+  const { lineage } = backup;
+  if (own !== undefined && lineage !== undefined && shareElection(own, lineage)) {
+    return own.index < lineage.index && isAncestor(own, lineage);
+  }
+  // One of them has no lineage, too many terms lie between them, or a repair has begun a new log.
+  if (backup.revision <= member.revision) return false;
+  const isOtherElection =
+    lineage !== undefined && member.starts.some((it) => it.term === backup.term);
+  // After a crash, the state may have yet to apply what the backup has.
+  return isOtherElection || member.termAt(backup.index) !== backup.term;
 }

@@ -9,8 +9,7 @@ import type { Link, LinkHandler, Network } from '../../base/ports/network';
 import { ManualClock } from '../../base/test-support/manual-clock';
 import { pollUntil } from '../../base/test-support/wait';
 import { writeSnapshotFile } from '../file/snapshot-file';
-import { supersedes } from '../read/own-backups';
-import { LOG_ID, writeSnapshot } from '../test-support/small-backups';
+import { startsOf, writeSnapshot } from '../test-support/small-backups';
 import { writeEtcdFile } from '../etcd/etcd-file';
 import { saveSnapshot } from './library-snapshot';
 import { prepareTarget } from './snapshot-target';
@@ -24,13 +23,15 @@ const tarOf = (content: Buffer) =>
 const OTHER_LOG = '00000000000000b1';
 const FORMATS = { keelson: writeSnapshotFile, etcd: writeEtcdFile };
 
+type SaveOptions = NonNullable<Parameters<typeof writeSnapshot>[1]> & { force?: boolean };
+
 /** Saves a small backup as the commands do, and returns the name of the file that it has kept. */
 async function save(
   path: string,
-  { force = false, write = writeSnapshotFile, logId = LOG_ID, puts = 1, keys = 1 } = {},
+  { force = false, write = writeSnapshotFile, ...rest }: SaveOptions = {},
 ): Promise<string | undefined> {
   const target = await prepareTarget(path, force);
-  await writeSnapshot(path, { logId, puts, keys, write: target.keeping(write) });
+  await writeSnapshot(path, { ...rest, write: target.keeping(write) });
   return target.kept().kept;
 }
 
@@ -60,18 +61,32 @@ for (const [format, write] of Object.entries(FORMATS)) {
       t.ok(readFileSync(`${path}.replaced`).equals(precious));
       t.equal(await night({ puts: 10, keys: 10 }), undefined);
       t.equal(await night({ puts: 11, keys: 1 }), undefined, 'a queue that has drained');
-      t.equal(readdirSync(folder).length, 4);
+      t.equal(await night({ puts: 20, starts: startsOf({ a1: 1, b: 15 }) }), undefined);
+      const ofCopy = { puts: 30, starts: startsOf({ a1: 1, c: 15 }) };
+      t.equal(await night(ofCopy), `${path}.replaced.4`, 'an old copy that has caught up');
+      t.equal(await night({ puts: 31, starts: [] }), `${path}.replaced.5`, 'a member of 0.10.0');
+      t.equal(await night(ofCopy), `${path}.replaced.6`, 'a file of 0.10.0');
+      t.equal(readdirSync(folder).length, 7);
     });
   }
 }
 
-t.test('a backup is superseded only within its cluster', (t) => {
-  const newer = { clusterId: 'a', revision: 5, logs: ['m=1'] };
-  t.notOk(supersedes(newer, { ...newer, clusterId: 'b' }));
-  t.notOk(supersedes(newer, { ...newer, logs: [] }), "etcd's format of 0.9.0 names no logs");
-  t.ok(supersedes(newer, { ...newer, revision: 1, logs: [] }), 'from its first moment');
-  t.ok(supersedes({ ...newer, logs: [] }, { ...newer, logs: [] }), 'a store in memory');
-  t.end();
+t.test('of saves to one name at once, none destroys that of another history', async (t) => {
+  const folder = t.testdir();
+  const path = join(folder, 'backup');
+  const ids = ['a', 'b', 'c', 'd'];
+  await Promise.all(ids.map((id) => save(path, { starts: startsOf({ [id]: 1 }) })));
+  const files = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'hex'));
+  t.equal(new Set(files).size, ids.length);
+});
+
+t.test('a backup with a damaged lineage is kept', async (t) => {
+  const path = join(t.testdir(), 'backup');
+  await save(path);
+  const bytes = readFileSync(path);
+  bytes[bytes.length - 40]! ^= 1;
+  replace(path, bytes);
+  t.equal(await save(path, { puts: 2 }), `${path}.replaced`);
 });
 
 t.test('a better backup that appears during a save is kept too', async (t) => {

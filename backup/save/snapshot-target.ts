@@ -5,10 +5,13 @@ import { dirname, resolve } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { linkOrCopy } from '../../base/files/durable';
 import { systemCode } from '../../base/node/errors';
-import type { writeSnapshotFile } from '../file/snapshot-file';
+import type { DirectoryLock } from '../../base/ports/disk';
+import type { SnapshotFileHead, writeSnapshotFile } from '../file/snapshot-file';
+import { decodeSnapshotHeader } from '../../store/state';
 import { supersedes } from '../read/own-backups';
 import { readBackupIdentity } from '../read/backup-identity';
 import { headOf, isSnapshot } from '../read/backup-kind';
+import { lockFileName } from './name-lock';
 
 /** A path that a backup may be saved to. */
 export interface SnapshotTarget {
@@ -43,22 +46,26 @@ export async function prepareTarget(
     );
   }
   let kept: string | undefined;
-  const beforeReplace = async (written: string): Promise<void> => {
-    if (await mustKeep(path, written, force)) kept = await keep(path);
-  };
   return {
-    keeping: (write) => (to, head, pieces) => write(to, head, pieces, beforeReplace),
+    keeping: (write) => (to, head, pieces) => {
+      let lock: DirectoryLock | undefined;
+      return write(to, head, pieces, async () => {
+        // Until the rename, or this could replace a file that another save has just put there.
+        lock = await lockFileName(path);
+        if (await mustKeep(path, head, force)) kept = await keep(path);
+      }).finally(() => lock?.release());
+    },
     kept: () => (kept === undefined ? {} : { kept }),
   };
 }
 
 /** Looks at `path` again, because another save may have ended during this one. */
-async function mustKeep(path: string, written: string, force: boolean): Promise<boolean> {
+async function mustKeep(path: string, head: SnapshotFileHead, force: boolean): Promise<boolean> {
   if (((await statIfPresent(path))?.size ?? 0) === 0) return false;
   const older = await readBackupIdentity(path);
   if (older === undefined) return !force || isSnapshot(await headOf(path));
-  const newer = await readBackupIdentity(written);
-  return newer === undefined || !supersedes(newer, older);
+  const { clusterId } = decodeSnapshotHeader('a snapshot', head.header);
+  return !supersedes({ clusterId, lineage: head.lineage }, older);
 }
 
 /** Gives the file an unused second name. Any file that was kept before may be the last good one. */

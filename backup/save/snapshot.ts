@@ -49,11 +49,12 @@ export async function saveSnapshot(
   const target = await prepareTarget(path, options.force === true);
   const { serializable = false } = options;
   const clock = new RealClock();
-  const saved = await withAccess(({ network, endpoints }) =>
+  const saved = await withAccess(({ network, endpoints, isCopy }) =>
     downloadSnapshot(path, {
       network,
       clock,
       endpoints,
+      isCopy,
       serializable,
       onProgress,
       write: target.keeping(options.format === 'etcd' ? writeEtcdFile : writeSnapshotFile),

@@ -1,23 +1,24 @@
 /**
  * One supervisor's backup files. A file counts as its backup only if it has its name, and is a
- * snapshot of this founding of this cluster.
+ * snapshot of this cluster. Only an ancestor of the newest is ever deleted (S91).
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import { makeDirectory, move } from '../../base/files/durable';
+import { lockFileName } from '../save/name-lock';
 import type { OnProgress } from '../file/progress';
 import { openSnapshotFile, verifiedDigest } from '../file/snapshot-file';
 import { revisionAtTime } from '../../store/first-revision';
-import type { LogMarks } from '../../store/founding';
+import { compareFoundings, type LogMarks } from '../../store/founding';
 import { backupFiles, backupName, readBackup } from '../read/backup-files';
 import type { BackupContent, BackupFile } from '../read/backup-files';
-import { displacedBy, EMPTY_REVISION, ofFounding, supersedes } from '../read/own-backups';
+import { displacedBy, EMPTY_REVISION, supersedes } from '../read/own-backups';
 import type { SavedBackup } from './status';
 
 export interface BackupDirectoryOptions {
   readonly directory: string;
-  /** Part of each file name. No other running supervisor has the same one. */
+  /** Part of each file name. Only a copy of the data directory may have the same one. */
   readonly owner: string;
   readonly clusterId: string;
   /** The logs of the running cluster. Undefined while the responding member is being rebuilt. */
@@ -41,15 +42,13 @@ export class BackupDirectory {
 
   /**
    * The backups up to `nowMs`, oldest first. Warns of those of another founding. If the cluster has
-   * gone back behind the newest, none counts: the next must record that before it has caught up.
+   * gone back behind the newest, none counts, so that its own history gets a backup at once.
    */
   async list(nowMs: number): Promise<readonly SavedBackup[]> {
     const all = await this.#backupsUpTo(nowMs);
     const logs = all.length === 0 ? undefined : await this.#options.logs();
-    const own = logs === undefined ? all : ofFounding(logs, all);
-    const other = all.findLast(
-      (each) => each.revision > EMPTY_REVISION && each.logs.length > 0 && !own.includes(each),
-    );
+    const own = all.filter((each) => compareFoundings(logs ?? [], each.logs) !== 'other');
+    const other = all.findLast((each) => each.revision > EMPTY_REVISION && !own.includes(each));
     if (other !== undefined) {
       this.#options.warn(
         `${other.path} is a backup of another founding of this cluster, at revision ` +
@@ -72,8 +71,14 @@ export class BackupDirectory {
 
   /** Takes a backup. It gets its name only after it was read back and verified. */
   async save(nowMs: number, signal: AbortSignal): Promise<SavedBackup> {
-    const { directory, owner, download } = this.#options;
+    const { directory, owner } = this.#options;
     await makeDirectory(directory);
+    const lock = await lockFileName(join(directory, owner), signal);
+    return this.#save(nowMs, signal).finally(() => lock.release());
+  }
+
+  async #save(nowMs: number, signal: AbortSignal): Promise<SavedBackup> {
+    const { directory, owner, download } = this.#options;
     // Left by a supervisor that was killed.
     for (const { path, isPartial } of await this.#ownFiles()) {
       if (isPartial) await rm(path, { force: true });

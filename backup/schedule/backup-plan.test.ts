@@ -1,6 +1,6 @@
 /** What a data directory remembers of its backup flags. */
-import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
-import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import { SETTINGS_FILE } from '../../setup/data-dir/settings-file';
@@ -40,33 +40,6 @@ t.test('a flag changes its own setting, and an omitted one changes none (S92)', 
   t.equal(start(dataDir, { backups: false }).schedule, undefined);
   t.equal(start(dataDir).schedule, undefined);
   t.same(start(dataDir, { backupDir: 'b' }).schedule, { ...schedule, keep: 98 });
-  t.end();
-});
-
-t.test('each copy of a directory goes on under a name of its own (S92)', (t) => {
-  const root = t.testdir({ data: {} });
-  const at = (name: string): string => join(root, name);
-  start(at('data'), { backupDir: '/b' });
-  symlinkSync('data', at('link'));
-  for (const name of ['one', 'two']) cpSync(at('data'), at(name), { recursive: true });
-  t.same([start(at('data')).copyId, start(at('link')).copyId], [undefined, undefined]);
-  const { copyId, schedule, summary } = start(at('one'), { backupKeep: 1 });
-  t.match([copyId, schedule, summary], [/^\w{16}$/, { directory: '/b' }, 'copied or moved']);
-  t.equal(start(at('one')).copyId, copyId);
-  t.not(start(at('two')).copyId, copyId);
-  renameSync(at('data'), at('aside'));
-  t.ok(start(at('aside')).copyId, 'a snapshot of a file system has the same inode too');
-  renameSync(at('two'), at('data'));
-  t.ok(start(at('data')).copyId, "an old copy in the original's place");
-  t.end();
-});
-
-t.test('a copy is recognized if the schedule was written by hand', (t) => {
-  const settings = JSON.stringify({ flags: { 'backup-dir': '/backups' } });
-  const root = t.testdir({ data: { [SETTINGS_FILE]: settings } });
-  t.notOk(start(join(root, 'data')).copyId);
-  cpSync(join(root, 'data'), join(root, 'copy'), { recursive: true });
-  t.ok(start(join(root, 'copy')).copyId);
   t.end();
 });
 

@@ -15,11 +15,10 @@ import { Bench, CLUSTER } from '../../store/state/test-support';
 import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory';
 import { earlierBackupFinder } from '../read/earlier-backups';
 import { leavingRoom } from './leave-room';
-import { displacedBy, type JudgedBackup } from '../read/own-backups';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
 import { backupSources } from './start-backups';
 import type { BackupStatus } from './status';
-import { LOG_ID, MEMBER, writeSnapshot } from '../test-support/small-backups';
+import { LOG_ID, MEMBER, startsOf, writeSnapshot } from '../test-support/small-backups';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -102,7 +101,8 @@ function setUp(t: Test, keep = 2) {
 
 t.test('a start on an old copy keeps the backup with the lost writes', async (t) => {
   const bench = setUp(t);
-  bench.download = (path) => writeSnapshot(path, { puts: bench.revision - 1 });
+  let starts = startsOf({ a: 1 });
+  bench.download = (path) => writeSnapshot(path, { puts: bench.revision - 1, starts });
   const startAt = async (revision: number) => {
     await bench.stop();
     await bench.pass(MINUTE);
@@ -112,13 +112,14 @@ t.test('a start on an old copy keeps the backup with the lost writes', async (t)
   await startAt(12);
   await startAt(12);
   t.same(bench.names(), [named('120100')], 'the same revision is no fall');
+  starts = startsOf({ a: 1, b: 2 });
   await startAt(2);
   t.match(bench.lines.join(), /120100Z\.snapshot has writes that this cluster lacks/);
   bench.revision = 32;
   await bench.pass(3 * HOUR);
   t.same(
     bench.names(),
-    ['120100', '120300', '140300', '150300'].map((time) => named(time)),
+    ['120100', '140300', '150300'].map((time) => named(time)),
   );
   await bench.stop();
 });
@@ -261,39 +262,25 @@ t.test('a machine does not back up another founding under its name (S69)', (t) =
   t.end();
 });
 
-t.test('a backup is displaced only by a later state of its own founding', (t) => {
-  const newest = { revision: 9, logs: ['c=1', 'd=1'] };
-  const displaced = (...older: (typeof newest)[]) => displacedBy(newest, older, 1).length;
-  t.equal(displaced({ revision: 9, logs: ['b=1', 'c=1'] }), 1);
-  t.equal(displaced({ revision: 10, logs: ['c=1'] }), 0, 'the cluster runs on old copies');
-  t.equal(displaced({ revision: 2, logs: ['c=1', 'd=2'] }), 0, 'one log differs');
-  const first = { revision: 2, logs: ['a=1', 'b=1'] };
-  t.equal(displaced(first), 0, 'no log in common');
-  t.equal(displaced(first, { revision: 3, logs: ['b=1', 'c=1'] }), 2, 'but with a later backup');
-  t.same(
-    [1, 2].map((revision) => displaced({ revision, logs: [] })),
-    [1, 0],
-    'no log at all',
-  );
-  t.same(
-    [2, 3].map((keep) => displacedBy(newest, [newest, newest], keep).length),
-    [1, 0],
-  );
-  t.end();
+t.test('backups without a lineage count for the schedule, and are never deleted', async (t) => {
+  const bench = setUp(t, 1);
+  mkdirSync(bench.directory, { recursive: true });
+  await writeSnapshot(join(bench.directory, named('113000')), { starts: [] });
+  await bench.start();
+  await bench.pass(2 * HOUR);
+  t.same(bench.names(), [named('113000'), named('133000')]);
+  await bench.stop();
 });
 
-t.test('the last backup before a return to old copies is never displaced (S91)', (t) => {
-  let kept: JudgedBackup[] = [];
-  for (const revision of [80, 90, 100, 50, 60, 95, 100, 110, 120, 130]) {
-    const newest = { revision, logs: ['a=1'] };
-    const displaced = displacedBy(newest, kept, 2);
-    kept = [...kept.filter((each) => !displaced.includes(each)), newest];
-  }
-  t.same(
-    kept.map(({ revision }) => revision),
-    [100, 50, 120, 130],
-  );
-  t.end();
+t.test('a copy and its original that save at once do not spoil each other', async (t) => {
+  const bench = setUp(t);
+  const save = (id: string, nowMs: number) =>
+    bench
+      .files({ download: (path) => writeSnapshot(path, { starts: startsOf({ a: 1, [id]: 2 }) }) })
+      .save(nowMs, new AbortController().signal);
+  const [, later] = await Promise.all([save('b', NOON), save('c', NOON + 1_000)]);
+  await bench.files().prune(later, 1);
+  t.same(bench.names(), [named('120000'), named('120001')]);
 });
 
 t.test('a backup does not overwrite a later state that has its name (S91)', async (t) => {

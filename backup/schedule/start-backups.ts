@@ -59,11 +59,7 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
     return ask(client).finally(() => client.close());
   };
   return runScheduler(options, {
-    owner: ownerOf(
-      bundleOf === undefined ? instanceId(cluster) : clusterId,
-      options.plan,
-      bundleOf,
-    ),
+    owner: bundleOf === undefined ? instanceId(cluster) : `${clusterId}-${bundleOf}`,
     clusterId,
     logs: () => withClient(logsOf),
     revision: () => withClient((client) => client.currentRevision()),
@@ -98,7 +94,7 @@ export function startMemberBackups(
 ): RunningBackups {
   return runScheduler(options, {
     // etcd allows a slash in a member's name.
-    owner: ownerOf(clusterId, options.plan, encodeURIComponent(name)),
+    owner: `${clusterId}-${encodeURIComponent(name)}`,
     clusterId,
     logs: () => logsOf(replica.kv),
     revision: () => replica.kv.currentRevision(),
@@ -108,11 +104,6 @@ export function startMemberBackups(
       return saveOwnReading(reading, path, { clock: options.clock, onProgress, write });
     },
   });
-}
-
-/** Copies of a data directory, and the members of one cluster, may share a backup directory. */
-function ownerOf(id: string, { copyId }: BackupPlan, member: string | undefined): string {
-  return [id, copyId, member].filter((part) => part !== undefined).join('-');
 }
 
 type AskedStore = Pick<Replica['kv'], 'currentRevision' | 'status'>;

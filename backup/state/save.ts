@@ -6,6 +6,7 @@ import { isStoreError } from '../../store';
 import { SnapshotCheck } from '../../store/state';
 import { openRemoteSnapshot, type SnapshotReading } from '../../store/wire';
 import { backupCheckOf, type BackupCheck } from '../file/backup-check';
+import { beforeLastElection, lineageOfReading } from '../file/lineage';
 import { writeSnapshotFile, type SnapshotFile } from '../file/snapshot-file';
 import type { OnProgress } from '../file/progress';
 
@@ -16,12 +17,14 @@ export interface SaveOptions {
   readonly endpoints: readonly string[];
   /** Accept one replica's possibly stale state; works without quorum. */
   readonly serializable: boolean;
+  /** The endpoint serves a temporary copy of a closed store. */
+  readonly isCopy?: boolean | undefined;
   /** Writes another format than keelson's. */
   readonly write?: typeof writeSnapshotFile;
   readonly onProgress?: OnProgress | undefined;
 }
 
-type WriteOptions = Pick<SaveOptions, 'clock' | 'onProgress' | 'write'>;
+type WriteOptions = Pick<SaveOptions, 'clock' | 'isCopy' | 'onProgress' | 'write'>;
 
 /** A snapshot file whose contents passed all checks. */
 export interface CheckedSnapshot {
@@ -88,7 +91,9 @@ export async function saveReading(
 ): Promise<CheckedSnapshot> {
   const { clock, onProgress, write = writeSnapshotFile } = options;
   try {
-    const head = { madeMs: clock.wallMs(), header: reading.header };
+    const served = lineageOfReading(reading);
+    const lineage = served && options.isCopy === true ? beforeLastElection(served) : served;
+    const head = { madeMs: clock.wallMs(), header: reading.header, lineage };
     const check = checkOf(reading.header);
     const bytes = await write(path, head, checkedPieces(reading, check, onProgress));
     return { file: { path, bytes, madeMs: head.madeMs }, check };

@@ -12,6 +12,7 @@ import {
   type ClusterFile,
   type ClusterMember,
 } from '../../setup/data-dir/data-directory';
+import { instanceId } from '../../setup/data-dir/copies';
 import { hasHadLog, REPLICA_STEPS } from '../../setup/data-dir/lost-data';
 import { lacksData, writeMemberFile } from '../../setup/data-dir/member-file';
 import { enterService } from '../../store/replica/membership/promotion';
@@ -31,11 +32,6 @@ import { askAsServer, WAITING_WEB, type WaitingServer } from './waiting-probes';
 
 const ADD = 'Check the addresses of the members. To add this one, run keelson member add.';
 
-export interface IdentifiedReplicaOptions extends StartReplicaOptions {
-  /** Where the supervisor saves backups. No empty cluster is founded beside them. */
-  readonly backupDir?: string;
-}
-
 /** A member of `cluster.json`. */
 interface ListedMember {
   readonly cluster: ClusterFile;
@@ -44,7 +40,7 @@ interface ListedMember {
 
 /** Like `startReplica`, but a member without data first asks its peers (S68). */
 export async function startIdentifiedReplica(
-  given: IdentifiedReplicaOptions,
+  given: StartReplicaOptions,
   context: ServiceContext,
 ): Promise<RunningReplica> {
   if (given.selfHeal === true && given.members !== undefined) {
@@ -54,6 +50,7 @@ export async function startIdentifiedReplica(
   const options = {
     ...given,
     existing: given.existing === true || listed?.own.hasStarted === true,
+    backupOwnerId: listed && instanceId(listed.cluster),
   };
   const service = await startReplica(options, context, await planFirst(options, listed, context));
   if (options.selfHeal !== true) return service;
@@ -77,7 +74,7 @@ function listedMember({ dataDir, name, ...flags }: StartReplicaOptions): ListedM
 
 /** Undefined if the member has data, or its peers cannot help. */
 async function planFirst(
-  options: IdentifiedReplicaOptions,
+  options: StartReplicaOptions,
   listed: ListedMember | undefined,
   context: ServiceContext,
 ): Promise<FirstStart | undefined> {

@@ -23,6 +23,7 @@ import type { DataOptions, SlowOptions } from '../../setup/settings/options';
 import { CertificateReloader } from '../../setup/pki/certificate-reloader';
 import { withLoadedFiles } from '../../setup/pki/loaded-files';
 import type { RunningService, ServiceContext } from '../service';
+import { backupCheckOf } from './backup-check';
 import { BackupReport } from './backup-report';
 import { bufferSizes } from '../member/buffer-sizes';
 import { EtcdFace, type LoginOptions } from './etcd-api';
@@ -42,6 +43,10 @@ import { SlowStart } from './slow-start';
 
 export interface StartReplicaOptions extends IdentityOptions, DataOptions, SlowOptions {
   readonly existing?: boolean;
+  /** Where its scheduled backups go. No empty cluster and no old copy starts beside them. */
+  readonly backupDir?: string | undefined;
+  /** With which their names begin, if that is not the cluster's ID. */
+  readonly backupOwnerId?: string | undefined;
   readonly tuning?: ReplicaTuning;
   /** Keeps other local users from a single port without TLS. */
   readonly sameUser?: SameUserOptions;
@@ -155,6 +160,7 @@ async function assemble(
       tuning: tuningWith({ flushBytes, ...attachHarness() }),
       votesOnceCaughtUp: !isEtcdMember || isMeantToVote(config.memberId),
     },
+    checkBackups: backupCheckOf(options, membership, context),
     olderCopies: () => olderCopiesBeside(directory),
     neighbours: options.members === undefined ? neighboursOf(membership) : [],
     network: slow.network,

@@ -1,17 +1,16 @@
 /**
  * `keelson-settings.json`: the flags that a data directory remembers from one start to the next.
  *
- *   { "flags": { "backup-dir": "/mnt/backups" }, "origin": { "path": "/srv/data", "inode": 7 } }
+ *   { "flags": { "backup-dir": "/mnt/backups" } }
  *
  * A flag has its name and its value as on the command line. Whatever this release does not know is
  * kept, since a later one may have written it.
  */
-import { lstatSync, realpathSync, statSync } from 'node:fs';
+import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../base/arguments/check-fields';
 import { isTypoOf } from '../../base/arguments/typos';
-import { hexDigest } from '../../base/digest';
 import { JsonParser } from '../../base/encoding/json-parser';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
@@ -22,15 +21,8 @@ export const SETTINGS_FILE = 'keelson-settings.json';
 /** By name, without the dashes. */
 export type StoredFlags = Readonly<Record<string, unknown>>;
 
-interface Place {
-  readonly path: string;
-  readonly inode: number;
-}
-
 interface SettingsFile {
   readonly flags: StoredFlags;
-  /** The directory in which backups were first scheduled. */
-  readonly origin?: Place;
 }
 
 /** What a data directory remembers. */
@@ -38,8 +30,6 @@ export interface StoredSettings {
   readonly flags: StoredFlags;
   /** The file's other top-level keys. */
   readonly others: readonly string[];
-  /** Set if the directory was copied or moved with its settings. It differs for each copy. */
-  readonly copyId?: string;
 }
 
 /** Stores a start's flags in the locked data directory. Returns what undoes that if it fails. */
@@ -47,12 +37,9 @@ export type RememberSettings = (warn: (line: string) => void) => () => void;
 
 /** A missing directory or file has no flags. */
 export function readStoredSettings(dataDir: string): StoredSettings {
-  const { flags, origin, ...rest } = readSettingsFile(dataDir);
-  const others = Object.keys(rest);
-  if (origin === undefined) return { flags, others };
-  const { path, inode } = placeOf(dataDir);
-  if (path === origin.path && inode === origin.inode) return { flags, others };
-  return { flags, others, copyId: hexDigest('sha256', `${inode} ${path}`).slice(0, 16) };
+  const { flags, ...rest } = readSettingsFile(dataDir);
+  // Releases up to 0.10.0 wrote it.
+  return { flags, others: Object.keys(rest).filter((key) => key !== 'origin') };
 }
 
 /**
@@ -78,10 +65,8 @@ export function storeFlags(dataDir: string, changes: StoredFlags): void {
   const before = readSettingsFile(dataDir);
   const isSame = ([name, value]: [string, unknown]): boolean =>
     isDeepStrictEqual(before.flags[name], value);
-  // Also if a user has put the schedule into the file.
-  const { origin = changes['backup-dir'] === undefined ? undefined : placeOf(dataDir) } = before;
-  if (origin === before.origin && Object.entries(changes).every(isSame)) return;
-  const after = { ...before, flags: { ...before.flags, ...changes }, origin };
+  if (Object.entries(changes).every(isSame)) return;
+  const after = { ...before, flags: { ...before.flags, ...changes } };
   writePrivateFile(join(dataDir, SETTINGS_FILE), `${JSON.stringify(after, undefined, 2)}\n`);
 }
 
@@ -108,9 +93,8 @@ function readSettingsFile(dataDir: string): SettingsFile {
   } catch (error) {
     throw invalidSettings(dataDir, (error as Error).message);
   }
-  const { flags, origin = {} } = (value ?? {}) as Partial<Record<keyof SettingsFile, unknown>>;
+  const { flags } = (value ?? {}) as Partial<Record<keyof SettingsFile, unknown>>;
   if (!isRecord(flags)) throw invalidSettings(dataDir, 'expected { "flags": { NAME: VALUE } }');
-  if (!isRecord(origin)) throw invalidSettings(dataDir, '"origin" must be an object');
   return value as SettingsFile;
 }
 
@@ -120,8 +104,4 @@ function rejectRepeatedKey(text: string): void {
   parser.parse();
   const [repeated] = parser.duplicateFields;
   if (repeated !== undefined) throw new Error(`${JSON.stringify(repeated)} occurs twice`);
-}
-
-function placeOf(directory: string): Place {
-  return { path: realpathSync(directory), inode: statSync(directory).ino };
 }

@@ -18,5 +18,6 @@ export { deferLog, isLogDeferred } from './recovery/deferred-log';
 export { describeOtherLog, hasOtherLog } from './recovery/own-log';
 export { markProvisional } from './recovery/provisional-revision';
 export { HELLO_SCHEMA } from './join-parts';
+export type { SoleLog } from './recovery/sole-log';
 export { isSoleVoter } from './replica-state';
 export { hasSeenAuth } from './records/identity';

@@ -15,6 +15,7 @@ import type { StateStore } from '../state';
 import type { StoreTuning } from '../tuning';
 import type { OriginOf } from '../wire';
 import type { LeaseJournal } from './leases/lease-journal';
+import type { SoleLog } from './recovery/sole-log';
 
 /** The default quota, which is etcd's. */
 export const QUOTA_BYTES = 2 * 1024 ** 3;
@@ -151,6 +152,8 @@ export interface ReplicaOptions {
   readonly onStartStep?: (step: string) => void;
   /** Rejects if a sole voter's state does not belong to this log. */
   readonly checkLog?: (state: StateStore, logId: string) => Promise<void>;
+  /** Rejects if a sole voter's backups show that it is on an old copy (S91). */
+  readonly checkBackups?: ((log: SoleLog) => Promise<void>) | undefined;
   /** Steps of log, driver and state that tests interrupt. */
   readonly faults?: FaultPoint;
 }

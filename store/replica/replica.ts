@@ -16,6 +16,7 @@ import {
   type SnapshotMeta,
   type Wal,
 } from '../../raft';
+import type { History } from '../../raft/core/history';
 import { peersOf } from '../../raft/service';
 import { isRejection, requireNotRejected, saveRejection } from '../../raft/service/rejected-file';
 import { openOrHealWal } from '../../raft/wal/heal';
@@ -38,6 +39,7 @@ import { openReplicaState } from './recovery/open-state';
 import { provisionalOf } from './recovery/provisional-revision';
 import type { ReplicaFigures } from './replica-figures';
 import type { ReplicaOptions } from './replica-options';
+import { soleLogOf } from './recovery/sole-log';
 import { isSoleVoter, type ReplicaState } from './replica-state';
 import { forgetStarts } from './recovery/unproven-starts';
 
@@ -84,6 +86,7 @@ export class Replica {
       await rejectOldCopy(options, wal);
       if (isSoleVoter(state.current, config.memberId)) {
         await options.checkLog?.(state.current, wal.identity.logId);
+        await options.checkBackups?.(soleLogOf(wal, state.current.revision()));
       }
       const agreedLogs = await noteLogOpened(records, config, wal.identity.logId);
       const peerIds = (): string[] =>
@@ -203,6 +206,11 @@ export class Replica {
   /** The logs of its founding that it knows, its own among them (S69). */
   get logMarks(): LogMarks {
     return this.#parts.foundings.knownLogs();
+  }
+
+  /** A summary of its log (R72). */
+  get history(): History {
+    return this.#parts.node.guard.own();
   }
 
   /** The term that this member is in. */

@@ -2,13 +2,13 @@
 import { planBackups } from '../../../backup/schedule/backup-plan';
 import type { LogOptions } from '../../../setup/settings/options';
 import { startIdentifiedReplica } from '../../../runtime/replica/identified-replica';
-import type { IdentifiedReplicaOptions } from '../../../runtime/replica/identified-replica';
+import type { StartReplicaOptions } from '../../../runtime/replica/start-replica';
 import { unusedReplicaFlags } from '../../flags/unused-flags';
 import { tuneReplicaProcess } from '../../replica-process';
 import { runService } from '../../run-service';
 
 /** Runs a replica until it is told to stop. */
-export async function runReplica(flags: IdentifiedReplicaOptions & LogOptions): Promise<void> {
+export async function runReplica(flags: StartReplicaOptions & LogOptions): Promise<void> {
   tuneReplicaProcess();
   await runService(flags.name, flags, (context) => {
     const warning = unusedReplicaFlags(flags);
@@ -18,7 +18,7 @@ export async function runReplica(flags: IdentifiedReplicaOptions & LogOptions): 
 }
 
 /** A member of the cluster in `--data-dir` knows that cluster's backups without the flag (S92). */
-function withBackupDir(flags: IdentifiedReplicaOptions): IdentifiedReplicaOptions {
+function withBackupDir(flags: StartReplicaOptions): StartReplicaOptions {
   if (flags.backupDir !== undefined || flags.members !== undefined) return flags;
   const { schedule } = planBackups(flags.dataDir, {});
   return schedule === undefined ? flags : { ...flags, backupDir: schedule.directory };

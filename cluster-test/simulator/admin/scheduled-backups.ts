@@ -3,10 +3,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { delay } from '../../../base/ports/clock';
 import { backupScheduleOf, chooseBackups } from '../../../setup/settings/backup-options';
 import type { BackupOptions, BackupSchedule } from '../../../setup/settings/backup-options';
+import { lineageAt } from '../../../backup/file/lineage';
 import { displacedBy } from '../../../backup/read/own-backups';
 import { isStoreError } from '../../../store/errors';
 import type { Replica } from '../../../store/replica';
-import { logMark } from '../../../store/replica/membership/log-mark';
 import type { Backup, MachineView, ProcessView } from './site';
 import type { Volume } from './volume';
 
@@ -65,11 +65,9 @@ function scheduleOf({ machine: { site, name }, volume }: ProcessView): BackupSch
 async function takeBackup(replica: Replica, source: Volume): Promise<Backup | undefined> {
   try {
     const revision = await replica.kv.currentRevision();
-    const { members } = await replica.membership.memberList();
-    const logs = members.flatMap(({ memberId, logId }) =>
-      logId === undefined ? [] : logMark({ memberId, logId }),
-    );
-    return { name: `${source.name}@${revision}`, revision, logs: logs.sort(), source };
+    const { commitIndex, starts } = replica.history;
+    const lineage = lineageAt(commitIndex, starts);
+    return { name: `${source.name}@${revision}`, revision, lineage, source };
   } catch (error) {
     if (!isStoreError(error)) throw error;
     return undefined;

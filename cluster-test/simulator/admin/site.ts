@@ -14,6 +14,7 @@ const POLL_MS = 250;
 
 export interface Backup extends JudgedBackup {
   readonly name: string;
+  readonly revision: number;
   /** Only the checks know the source. */
   readonly source: Volume;
 }

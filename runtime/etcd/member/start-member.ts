@@ -103,7 +103,17 @@ function takeOver(
   const tuning = { ...options.tuning, token, announcedName: bootstrap.name };
   const ports = { ...options.ports, peer: peerPortsOf(options.ports, identity) };
   const settings = withRootPassword({ ...options, ports, tuning, join }, rootPassword);
-  return { ...settings, clusterId, name, members, dataDir, memberDir, profile: 'default' };
+  const backupDir = options.backups.schedule?.directory;
+  return {
+    ...settings,
+    backupDir,
+    clusterId,
+    name,
+    members,
+    dataDir,
+    memberDir,
+    profile: 'default',
+  };
 }
 
 function peerPortsOf({ peer }: ReplicaPorts, { members = [] }: MemberFile): ReplicaPorts['peer'] {

@@ -2,9 +2,12 @@
  * A store without a log, in one process, for the in-memory server and for tests.
  * The same code as a replica's, with `LocalProposer` in place of Raft.
  */
+import { randomHexId } from '../../../base/encoding/hex-id';
 import type { Clock } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { Random } from '../../../base/ports/random';
+import type { History } from '../../../raft/core/history';
+import { encodeHistory } from '../../../raft/transport/codec';
 import type { KvEngine } from '../../engine';
 import { StateStore } from '../../state';
 import { tuningWith } from '../../tuning';
@@ -65,6 +68,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
   });
   const applier = new Applier({ current: state });
   const proposer = new LocalProposer(memberId, fail);
+  const electionId = randomHexId(random.fork('lineage'));
   const assembled = assembleStore({
     state: { current: state },
     applier,
@@ -82,6 +86,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
     historyKeptRevisionsMin: options.historyKeptRevisionsMin,
     maintenanceTurn: options.maintenanceTurn,
     ...(options.watchProgressMs !== undefined && { watchProgressMs: options.watchProgressMs }),
+    history: () => historyOf(electionId),
     askLeader: (ask) => ask(assembled.store.atLeader),
     status: async () => ({
       name: 'local',
@@ -117,6 +122,13 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
       await state.close();
     },
   };
+}
+
+/** The store's whole life is one term, by which its backups know each other (S91). */
+function historyOf(id: string): Uint8Array {
+  const starts = [{ term: 1, index: 0, previousTerm: 0, id }];
+  const history = { term: 1, isLeader: true, commitIndex: 0, commitTerm: 0, starts };
+  return encodeHistory(history as unknown as History);
 }
 
 function rethrow(error: unknown): never {

@@ -41,7 +41,7 @@ export interface SnapshotReadingsOptions {
   readonly pendingCheck?: (signal: AbortSignal) => Promise<void> | undefined;
   /** Keeps the log for a member that rebuilds its state (R113). */
   readonly holdLog?: () => Cancel | undefined;
-  /** Summarizes the log, for a member that rebuilds its state (R72). */
+  /** Summarizes the log, for a backup (S91) and for a member that rebuilds its state (R72). */
   readonly history?: (() => Uint8Array) | undefined;
   /** Without it, downloads do not yield to other clients. */
   readonly budget?: WorkBudget;
@@ -87,7 +87,7 @@ export class SnapshotReadings {
     this.#open.add(source);
     try {
       const state = await source.meta();
-      const meta = { ...state, history: content === 'whole' ? history?.() : undefined };
+      const meta = { ...state, history: history?.() };
       const reading = new TimedReading(clock, source, meta, {
         onClosed: () => {
           this.#open.delete(reading);

@@ -13,7 +13,7 @@ export interface SnapshotReading {
   readonly revision: Revision;
   /** What a receiver needs before the first piece. */
   readonly header: Uint8Array;
-  /** For a member: a summary of the sender's log, which covers the state (R72). */
+  /** A summary of the sender's log, which covers the state (R72, S91). */
   readonly history?: Uint8Array | undefined;
   /** About how long all pieces are together; 0 or absent while that is unknown. */
   readonly estimatedBytes?: number;

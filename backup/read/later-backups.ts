@@ -1,0 +1,66 @@
+/** Keeps a sole member from serving an old copy beside its own newer backup (S91). */
+import { quoteForShell } from '../../base/encoding/shell';
+import { CommandError } from '../../base/failure';
+import { delay, type Clock } from '../../base/ports/clock';
+import type { Logger } from '../../base/ports/logger';
+import { describeThrown } from '../../base/thrown';
+import type { SoleLog } from '../../store/replica';
+import { backupFiles, readBackup } from './backup-files';
+import { isAheadOf } from './own-backups';
+
+/** A member with scheduled backups. */
+export interface BackupCheck {
+  readonly backupDir: string;
+  /** With which the names of its backups begin. */
+  readonly ownerId: string;
+  /** The member's directory. */
+  readonly location: string;
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, 'warn'>;
+}
+
+/** A volume that hangs returns no error, and must not keep an intact store from serving. */
+export const SEARCH_MS = 10_000;
+/** A member's name may follow the ID. Up to 0.10.0, another ID marked the backups of a copy. */
+const AFTER_ID = /^(-(?![0-9a-f]{16}(-|$)).*)?$/;
+
+/** Throws if a backup has writes that the member lacks. */
+export async function rejectOldCopy(
+  check: BackupCheck,
+  member: SoleLog,
+  find = findLaterBackup,
+): Promise<void> {
+  const { backupDir, location, clock, logger } = check;
+  const ended = new AbortController();
+  const timeout = delay(clock, SEARCH_MS, ended.signal).then(() => {
+    throw new Error(`it has not responded for ${SEARCH_MS / 1000} s`);
+  });
+  const file = await Promise.race([find(check, member, ended.signal), timeout])
+    .catch((error: unknown) => {
+      const fields = { backupDir, cause: describeThrown(error) };
+      logger.warn('cannot read the backups, so an old copy would start unnoticed', fields);
+    })
+    .finally(() => ended.abort());
+  if (file === undefined) return;
+  throw new CommandError(
+    `${location} is an old copy: its backup ${file} has later writes. If its latest directory ` +
+      'exists, put that back. Otherwise choose. To go on with the backup, add the flags that ' +
+      `docs/store/recovery.md names to \`keelson snapshot restore ${quoteForShell(file)}\`. To go ` +
+      `on with this copy, and lose those writes, run \`keelson repair ${quoteForShell(location)}\`. ` +
+      'If this is a second store on purpose, start it with another --backup-dir.',
+  );
+}
+
+async function findLaterBackup(
+  { backupDir, ownerId }: BackupCheck,
+  member: SoleLog,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  for (const { path, owner, isPartial } of (await backupFiles(backupDir)).toReversed()) {
+    signal.throwIfAborted();
+    const isOwn = owner.startsWith(ownerId) && AFTER_ID.test(owner.slice(ownerId.length));
+    const backup = isOwn && !isPartial ? await readBackup(path) : undefined;
+    if (backup?.logs.includes(member.logMark) === true && isAheadOf(backup, member)) return path;
+  }
+  return undefined;
+}
