@@ -192,7 +192,7 @@ module.exports = tseslint.config(
       'runtime/apiserver/{check-options,front-proxy,last-version,oidc-flags}.ts',
       '{supervisor/{replica-ports,separate-copy},setup/machines/check-bundle}.ts',
       'runtime/etcd/member/{certificates,new-cluster,peer-access}.ts',
-      'runtime/library/{raft/{options,raft-directory},store/member/{open-member,plan}}.ts',
+      'runtime/library/{raft/{options,raft-directory},store/member/{launch-member,open-member,plan}}.ts',
       'runtime/{malloc-tuning,replica/reused-bundle}.ts',
       'testing/memory/memory-cluster.ts',
       // Commands, whose process has no member. An embedded member saves its own snapshots.

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { execWouldCloseDescriptors } from '../base/node/process/inherited-descriptors';
 import { isExecutable } from '../base/node/process/is-executable';
+import { isRunByLoader } from '../base/node/process/is-packaged';
 import { isMemoryScarce } from '../base/node/process/memory-limit';
 
 type Environment = Readonly<Record<string, string>>;
@@ -14,9 +15,6 @@ const GLIBC_TUNABLES = given.startsWith(TUNABLES) ? given : `${TUNABLES}:${given
 
 /** Prevents a second restart. glibc removes its own variables for a program with capabilities. */
 const RESTARTED = 'KEELSON_NO_RESTART';
-
-/** The file of glibc's or musl's dynamic loader, such as `ld-linux-x86-64.so.2`. */
-const LOADER = /\/ld(64)?(-[^/]*)?\.so[.\d]*$/;
 
 export const API_SERVER_MALLOC_ENV: Environment = { GLIBC_TUNABLES };
 
@@ -61,6 +59,6 @@ export function restartWithMallocSettings(argv0: string, args: readonly string[]
  * loader, whose own arguments then precede `argv0`. A failed `execve` would end the process.
  */
 function isExecPathNode(argv0: string): boolean {
-  if (LOADER.test(process.execPath) || !isExecutable(process.execPath)) return false;
+  if (isRunByLoader() || !isExecutable(process.execPath)) return false;
   return readFileSync('/proc/self/cmdline', 'utf8').startsWith(`${argv0}\0`);
 }

@@ -66,6 +66,13 @@ export function replicaThreadLimits(): ResourceLimits {
   return getHeapStatistics().heap_size_limit < limitMb * MIB ? {} : THREAD_LIMITS;
 }
 
+/** Sets up a replica's process. Call it before the first asynchronous file call starts libuv's pool. */
+export function tuneReplicaProcess(): void {
+  // LevelDB's reads share the pool with everything else that is asynchronous (R91).
+  process.env['UV_THREADPOOL_SIZE'] ??= '16';
+  limitHeapGrowth();
+}
+
 /**
  * Applies a replica's limits to this process, which must not be a user's program. A generation
  * that the user has sized with a flag of Node.js is left alone. Where memory is scarce, both stay

@@ -8,6 +8,6 @@ export type KitProgram = 'kit-server' | 'kit-cluster' | 'kit-explore';
 
 export class KitThread<Calls extends Methods<Calls>> extends CallThread<Calls> {
   constructor(program: KitProgram, log?: (serverId: number, line: string) => void) {
-    super(builtPath('testing/worker/entry.ts'), log, {}, program);
+    super(builtPath('testing/worker/entry.ts'), log, program);
   }
 }

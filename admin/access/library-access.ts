@@ -18,6 +18,7 @@ import { OLD_FORMAT } from '../../store/legacy';
 import { askEndpoint } from '../../store/wire';
 import { IDENTITY_FILES } from '../../setup/data-dir/member-file';
 import { makeScratch } from '../../backup/offline/open-member';
+import { launchMember } from '../../runtime/library/store/member/launch-member';
 import { openShared } from '../../runtime/library/store/shared/open-shared';
 import {
   otherOwnerOf,
@@ -90,11 +91,13 @@ function rejectForeignLinks(directory: string, names: readonly string[]): void {
 }
 
 function share(directory: string, keepsOldFormat: boolean): ReturnType<typeof openShared> {
-  return openShared({ ...AS_COMMAND, directory }, { keepsOldFormat }).catch((error: unknown) => {
-    throw hasCode(error, 'STORE_UNREACHABLE')
-      ? new CommandError(`${error.message} ${MEMBER_HINT}`)
-      : error;
-  });
+  return openShared({ ...AS_COMMAND, directory }, launchMember, { keepsOldFormat }).catch(
+    (error: unknown) => {
+      throw hasCode(error, 'STORE_UNREACHABLE')
+        ? new CommandError(`${error.message} ${MEMBER_HINT}`)
+        : error;
+    },
+  );
 }
 
 async function connect<T>(directory: string, holder: string, use: Use<T>): Promise<T> {

@@ -4,7 +4,6 @@ import { getHeapStatistics } from 'node:v8';
 import { memoryLimitBytes } from '../../base/node/process/memory-limit';
 import { DEFAULT_LOG_RETENTION, type LogRetention } from '../../raft';
 import { memoryBudget, type MemoryBudget } from '../../store/memory-budget';
-import { replicaThreadLimits } from '../process-tuning';
 
 /** `retainedBytes` is the log that stays on disk. */
 export function bufferSizes(retainedBytes: number | 'auto' = 'auto'): {
@@ -14,12 +13,4 @@ export function bufferSizes(retainedBytes: number | 'auto' = 'auto'): {
   const memory = memoryBudget(memoryLimitBytes(), totalmem(), getHeapStatistics().heap_size_limit);
   const releaseEveryBytes = 1.5 * memory.flushBytes;
   return { memory, retention: { ...DEFAULT_LOG_RETENTION, releaseEveryBytes, retainedBytes } };
-}
-
-/** For a member inside another program: full buffers, and an index that fits the process. */
-export function embeddedBudget(): MemoryBudget {
-  const { indexBytes, heapBytes } = bufferSizes().memory;
-  const { maxOldGenerationSizeMb = Infinity } = replicaThreadLimits();
-  const inThread = memoryBudget(Infinity, Infinity, maxOldGenerationSizeMb * 2 ** 20);
-  return { ...inThread, indexBytes, heapBytes: Math.min(heapBytes, inThread.heapBytes) };
 }

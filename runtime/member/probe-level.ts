@@ -3,10 +3,10 @@
  * only a parent can tell that from a kill or a power cut (S7).
  */
 import { once } from 'node:events';
-import { isBuiltin } from 'node:module';
 import { spawn } from '../../base/node/process/child-process';
 import { splitAnchored } from '../../base/node/disk/held-directory';
 import { helperEnvironment } from '../../base/node/process/inheritance';
+import { isPackaged } from '../../base/node/process/is-packaged';
 
 const CRASH_SIGNALS = /^SIG(ABRT|SEGV|BUS|ILL|FPE|TRAP)$/;
 /** A volume that hangs may block the child before it runs the script. */
@@ -59,10 +59,4 @@ export async function probeLevel(directory: string): Promise<string | undefined>
     // This process may not start another. The scrub that follows still checks the state.
     return undefined;
   }
-}
-
-/** Whether the executable is an application, which would run itself instead of the script. */
-function isPackaged(): boolean {
-  if ('pkg' in process || 'electron' in process.versions) return true;
-  return isBuiltin('node:sea') && (require('node:sea') as { isSea(): boolean }).isSea();
 }

@@ -23,7 +23,12 @@ export interface DirectoryClaim {
    * How long to wait for a predecessor that is still stopping, and what to tell the user then.
    * `held` if the caller has the lock.
    */
-  readonly lock: { readonly waitMs: number; readonly remedy: string } | 'held';
+  readonly lock:
+    | {
+        readonly waitMs: number | ((holder: string | undefined) => number);
+        readonly remedy: string;
+      }
+    | 'held';
   /** Throws if the files are no member's. It runs before the lock, which overwrites a file. */
   readonly checkFiles: (anchored: string) => void;
   readonly disk?: RealDiskOptions;
@@ -77,11 +82,12 @@ async function waitForLock(
   { waitMs, remedy }: Exclude<DirectoryClaim['lock'], 'held'>,
   clock: Clock,
 ): Promise<DirectoryLock> {
-  const deadlineMs = clock.monotonicMs() + waitMs;
+  const startMs = clock.monotonicMs();
   for (;;) {
     const lock = await disk.lock('');
     if ('release' in lock) return lock;
-    if (clock.monotonicMs() >= deadlineMs) {
+    const limitMs = typeof waitMs === 'number' ? waitMs : waitMs(lock.heldBy);
+    if (clock.monotonicMs() >= startMs + limitMs) {
       const holder = lock.heldBy ?? UNKNOWN_HOLDER;
       throw new CommandError(
         `Cannot use the directory ${disk.directory.path}: it is locked by ${holder}. ${remedy}`,

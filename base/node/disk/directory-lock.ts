@@ -29,6 +29,20 @@ const HOLDER_FILE = 'lock';
 /** A holder that is just taking or releasing the lock has no file. */
 export const UNKNOWN_HOLDER = 'unknown process';
 
+/** The process that this one is a helper of. */
+let programId: number | undefined;
+
+/** Makes this process's locks name its program first, which is the process that users know. */
+export function lockOnBehalfOf(pid: number): void {
+  programId = pid;
+}
+
+/** The program of a holder that is a helper. */
+export function programOfHolder(holder: string): number | undefined {
+  const pid = /^process (\d+), through process/.exec(holder)?.[1];
+  return pid === undefined ? undefined : Number(pid);
+}
+
 /** Locks an existing directory, or reports which process holds the lock. */
 export async function lockDirectory(
   directory: string,
@@ -79,6 +93,18 @@ export async function mayBeHeld(directory: string): Promise<boolean> {
   return (await answers(socket)) || mayBeLocked(join(directory, HOLDER_FILE));
 }
 
+/** Describes the holder that a directory is seen to have. It takes no lock, and changes no file. */
+export async function seenHolderOf(directory: string): Promise<string | undefined> {
+  const socket = socketPath(await nameOf(directory), DEFAULT_LOCK_GUARD);
+  const isHeld = (await answers(socket)) || isLocked(join(directory, HOLDER_FILE));
+  return isHeld ? ((await readHolder(directory)) ?? UNKNOWN_HOLDER) : undefined;
+}
+
+/** Picks one of the processes that would start a helper to lock a directory. It guards no file. */
+export async function claimDirectory(directory: string): Promise<DirectoryLock | undefined> {
+  return lockName(`${await nameOf(directory)}-next`);
+}
+
 async function nameOf(directory: string): Promise<string> {
   // As numbers, inodes above 2^53 are rounded, and two directories would share a name.
   const { dev, ino } = await stat(directory, { bigint: true });
@@ -121,7 +147,8 @@ function lockHolderFile(path: string): DirectoryLock | undefined {
 }
 
 function describeSelf(): string {
-  return `process ${process.pid}, started ${new Date().toISOString()}`;
+  const program = programId === undefined ? '' : `process ${programId}, through `;
+  return `${program}process ${process.pid}, started ${new Date().toISOString()}`;
 }
 
 async function readHolder(directory: string): Promise<string | undefined> {

@@ -111,12 +111,17 @@ function loadAddon(): Addon | undefined {
     if (code === 'ADDON_NOT_FOUND' || code === 'CANNOT_LOAD') return undefined;
     throw error;
   }
-  // The addon calls functions of libuv that Deno lacks, so the linker would end the process. Going
-  // without locks is unsafe here: a process of Node.js would take this one for dead.
-  if ('Deno' in globalThis) {
-    throw new Error(
-      'keelson cannot lock a directory under Deno. Open it with Node.js, or use connectStore.',
-    );
-  }
+  requireLockingRuntime();
   return addon;
+}
+
+/**
+ * Throws under Deno. The addon calls functions of libuv that Deno lacks, so the linker would end the
+ * process. Going without locks is unsafe there: a process of Node.js would take this one for dead.
+ */
+export function requireLockingRuntime(): void {
+  if (!('Deno' in globalThis)) return;
+  throw new Error(
+    'keelson cannot lock a directory under Deno. Open it with Node.js, or use connectStore.',
+  );
 }

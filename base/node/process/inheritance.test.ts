@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import t from 'tap';
-import { serverArguments, serverVariables, startThread } from './inheritance';
+import { heapFlags, serverArguments, serverVariables, startThread } from './inheritance';
 
 t.test('a server inherits all flags but a debugger on a fixed port', (t) => {
   const kept = (...execArgv: string[]) => serverArguments({ execArgv, argv: ['node', 'main'] });
@@ -20,6 +20,13 @@ t.test('a server inherits all flags but a debugger on a fixed port', (t) => {
     A: '1',
   });
   t.strictSame(serverVariables({}), {});
+  t.end();
+});
+
+t.test('a helper process takes only the limit of the heap', (t) => {
+  const env = { NODE_OPTIONS: '--inspect --max_old_space_size=100 -r agent' };
+  const execArgv = ['--import=agent', '--max-old-space-size=200'];
+  t.strictSame(heapFlags({ env, execArgv }), ['--max_old_space_size=100', execArgv[1]]);
   t.end();
 });
 

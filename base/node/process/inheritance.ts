@@ -4,6 +4,7 @@
  *
  *   thread, helper process   No flag, preload or coverage. An agent or a loader is meant for the
  *                            user's code, and can exhaust a small heap or delay a short job.
+ *                            The process of a store's member takes the limit of the heap.
  *   server process           All of them, because it does the work of the command that started it.
  *                            Only the debugger's fixed port stays behind, which that command holds.
  */
@@ -14,6 +15,7 @@ import { explainDenial } from '../disk/denial';
 /** A debugger on port 0 gets a free port in each process. */
 const FIXED_DEBUGGER = /^--inspect([-_](brk|wait))?($|=(?!(.*:)?0$))/;
 const ANY_DEBUGGER_PORT = /^--(inspect|debug)[-_]port=(.*:)?0$/;
+const HEAP_LIMIT = /^--max[-_]old[-_]space[-_]size([-_]percentage)?=/;
 /** One word of `NODE_OPTIONS`, where double quotes protect spaces. */
 const WORD = /(?:[^ "]|"(?:[^"\\]|\\.)*")+/g;
 
@@ -35,6 +37,15 @@ export function startThread(
 export function helperEnvironment(nodeOptions = resolverOptions()): NodeJS.ProcessEnv {
   // Node.js would pass on its own NODE_V8_COVERAGE if the variable were left out.
   return { ...process.env, NODE_OPTIONS: nodeOptions, NODE_V8_COVERAGE: '' };
+}
+
+/** The flags that limit this process's heap, for a helper process. The last one counts. */
+export function heapFlags({
+  execArgv,
+  env,
+}: Pick<NodeJS.Process, 'execArgv' | 'env'> = process): string[] {
+  const words = env['NODE_OPTIONS']?.match(WORD) ?? [];
+  return [...words, ...execArgv].filter((flag) => HEAP_LIMIT.test(flag));
 }
 
 /** The arguments with which Node.js runs this command again, as a server process. */

@@ -5,7 +5,15 @@
  * the debugger, which needs no login, and the others end the process. It ignores SIGPIPE and
  * SIGXFSZ already.
  */
-const STRAY_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGVTALRM', 'SIGXCPU', 'SIGIO', 'SIGPWR'];
+export const STRAY_SIGNALS = [
+  'SIGUSR1',
+  'SIGUSR2',
+  'SIGALRM',
+  'SIGVTALRM',
+  'SIGXCPU',
+  'SIGIO',
+  'SIGPWR',
+];
 
 /**
  * The flags with which a profiler may be running already. A listener for SIGPROF would take its

@@ -1,17 +1,20 @@
-/** The messages between a test and a worker thread that serves its calls. */
+/** The messages between a caller and the thread or process that serves its calls. */
 
-/** A call that the test sends to the thread. */
+/** A call of a method. */
 export interface Call {
   readonly callId: number;
   readonly method: string;
   readonly args: readonly unknown[];
 }
 
-/** What the thread sends to the test: the outcome of a call, or a line of a server's log. */
-export type Reply =
+/** How a call has ended. */
+export type Outcome =
   | { readonly kind: 'result'; readonly callId: number; readonly value: unknown }
-  | { readonly kind: 'error'; readonly callId: number; readonly error: Error }
-  | { readonly kind: 'log'; readonly serverId: number; readonly line: string };
+  | { readonly kind: 'error'; readonly callId: number; readonly error: Error };
+
+/** What a thread sends to the test: the outcome of a call, or a line of a server's log. */
+export type Reply =
+  Outcome | { readonly kind: 'log'; readonly serverId: number; readonly line: string };
 
 /** An interface that consists of methods. */
 export type Methods<Calls> = Record<keyof Calls, (...args: never[]) => unknown>;

@@ -2,7 +2,7 @@
 import { CommandError } from '../../../base/failure';
 import { packageVersion } from '../../../base/node/package-info';
 import { startEtcdStandIn } from '../../../testing/envtest/start-etcd';
-import { tuneReplicaProcess } from '../../replica-process';
+import { tuneReplicaProcess } from '../../../runtime/process-tuning';
 import { runService } from '../../run-service';
 import type { EnvtestFlags } from './envtest';
 import { ETCD_FLAGS } from './flags/etcd-flags';

@@ -6,7 +6,7 @@ import { withExtendedTimeout } from '../../../runtime/etcd/member/systemd';
 import { helpText } from '../../flags/go/flag-table';
 import { UsageError } from '../../flags/go/go-flags';
 import { print, printLines } from '../../output/print';
-import { tuneReplicaProcess } from '../../replica-process';
+import { tuneReplicaProcess } from '../../../runtime/process-tuning';
 import { runService } from '../../run-service';
 import { ETCD_DESCRIPTIONS } from './descriptions';
 import { logOptionsOf, memberOptionsOf } from './member-options';

@@ -4,7 +4,7 @@ import type { LogOptions } from '../../../setup/settings/options';
 import { startIdentifiedReplica } from '../../../runtime/replica/identified-replica';
 import type { StartReplicaOptions } from '../../../runtime/replica/start-replica';
 import { unusedReplicaFlags } from '../../flags/unused-flags';
-import { tuneReplicaProcess } from '../../replica-process';
+import { tuneReplicaProcess } from '../../../runtime/process-tuning';
 import { runService } from '../../run-service';
 
 /** Runs a replica until it is told to stop. */

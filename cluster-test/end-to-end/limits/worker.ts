@@ -6,6 +6,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../../base/node';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import { reserveAddress } from '../../../base/test-support/free-ports';
+import { asPackagedProgram } from '../../../runtime/library/store/test-support';
 import { startRaftNode } from '../../../runtime/raft-entry';
 import { openStore } from '../../../runtime/store-entry';
 import type { EngineReadOptions } from '../../../store/engine/engine';
@@ -51,7 +52,9 @@ async function writeWithoutDescriptors(write: (value: string) => Promise<unknown
 }
 
 const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
+  // Only a member in a thread shares the program's descriptors.
   openStore: async () => {
+    asPackagedProgram();
     const store = await openStore({ directory, logger });
     await store.ready();
     await writeWithoutDescriptors((value) => store.put('key', value));
@@ -60,6 +63,7 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
   },
   // A lease moves the syncs to a thread, which cannot start now.
   walThread: async () => {
+    asPackagedProgram();
     await using store = await openStore({ directory, logger: nullLogger });
     await store.put('key', 'first');
     holdAll();

@@ -7,7 +7,7 @@ import { checkFields } from '../../../base/arguments/check-fields';
 import { randomHexId } from '../../../base/encoding/hex-id';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { libraryLogger } from '../../../base/node/log/library-logger';
-import { acceptPort, dialPort } from '../../../base/node/network/port-link';
+import { dialPort } from '../../../base/node/network/port-link';
 import { RealClock } from '../../../base/node/real-clock';
 import { nullLogger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
@@ -42,8 +42,7 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
   const health = { hasLeader: () => true, onChange: () => () => undefined };
   const server = new KvServer({ store: local.kv, clusterId, memberId, health, logger: nullLogger });
   const network: Network = {
-    dial: (_address, _protocol, handler) =>
-      dialPort((port) => acceptPort(port, (link) => server.accept(link)), handler),
+    dial: (_address, _protocol, handler) => dialPort((link) => server.accept(link), handler),
     listen: () => Promise.reject(new Error('A client does not listen')),
   };
   const kv = createKvClient({ network, clock, random, endpoints: ['memory'], requestTimeoutMs });

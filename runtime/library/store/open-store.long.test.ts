@@ -1,47 +1,14 @@
 /** `openStore` in processes that are killed or blocked, over TLS, and with snapshots. */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { readFileSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { createAuthority, issueCertificate } from '../../../base/node';
 import { builtPath, packageRoot } from '../../../base/node/package-info';
 import { kvConformance } from '../../../store/kv-conformance';
 import { connectStore, openStore, restoreStore } from '../../store-entry';
-import type { DurableOptions } from './open-options';
-import { freeMembers, memberOptions } from './test-support';
-
-/** Evaluates each message with `store` in scope, and sends the result back. */
-const SERVICE = `
-  const opened = require('keelson/store').openStore(JSON.parse(process.argv[1]));
-  process.on('disconnect', () => process.exit());
-  process.on('message', async (code) => {
-    const store = await opened;
-    await store.ready();
-    process.send({ value: await eval('(async () => ' + code + ')()') });
-  });`;
-
-function startService(t: Test, options: DurableOptions) {
-  const args = ['-e', SERVICE, JSON.stringify({ ...options, logger: undefined })];
-  const child = spawn(process.execPath, args, {
-    cwd: packageRoot(),
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  });
-  const exited = once(child, 'exit');
-  const kill = async () => {
-    child.kill('SIGKILL');
-    await exited;
-  };
-  t.teardown(kill);
-  const ask = async <T>(code: string): Promise<T> => {
-    child.send(code);
-    const died = exited.then(() => Promise.reject(new Error(`exited during ${code}`)));
-    const [{ value }] = (await Promise.race([once(child, 'message'), died])) as [{ value: T }];
-    return value;
-  };
-  return { ask, kill, pid: child.pid };
-}
+import { freeMembers, memberIn, memberOptions, startService } from './test-support';
 
 const keelson = (...args: string[]) =>
   promisify(execFile)(process.execPath, [builtPath('bin/keelson.ts'), ...args]);
@@ -61,7 +28,7 @@ t.test('a directory opens no port, and its writes survive SIGKILL', async (t) =>
   await service.ask('store.status()');
   await t.rejects(openStore({ directory }), new RegExp(`locked by .*process ${service.pid}`));
   if (process.platform === 'linux') {
-    const proc = `/proc/${service.pid}`;
+    const proc = `/proc/${memberIn(directory)}`;
     const files = readdirSync(`${proc}/fd`).map((fd) => readlinkSync(`${proc}/fd/${fd}`));
     const inodes = readFileSync(`${proc}/net/tcp`, 'utf8')
       .concat(readFileSync(`${proc}/net/tcp6`, 'utf8'))
@@ -137,7 +104,8 @@ t.test('a sole store does not warn of a stall', async (t) => {
     let isOpen = false;
     require('keelson/store').openStore({ directory: process.argv[1], logger }).then(() => {
       isOpen = true;
-      require('node:child_process').exec('kill -STOP PID; sleep 2; kill -CONT PID'.replaceAll('PID', process.pid));
+      const [, pid] = /through process (\\d+)/.exec(fs.readFileSync(process.argv[1] + '/lock'));
+      require('node:child_process').exec('kill -STOP PID; sleep 2; kill -CONT PID'.replaceAll('PID', pid));
     });`;
   const args = ['-e', program, directory];
   const output = await promisify(execFile)(process.execPath, args, { cwd: packageRoot() });

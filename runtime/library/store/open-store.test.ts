@@ -1,10 +1,8 @@
 /** `openStore` in this process. Killed and blocked processes are in the long test. */
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { RealClock } from '../../../base/node';
 import { builtPath, packageRoot } from '../../../base/node/package-info';
@@ -151,12 +149,12 @@ t.test('a directory has one opener, keeps its data, and passes keelson verify', 
   const first = await openStore({ directory });
   await first.put('key', 'kept');
   await first.lock('lock');
-  const locked = { code: 'RAFT_DIRECTORY_UNUSABLE', message: /by .*process \d+.*shared: true/ };
+  const locked = {
+    code: 'RAFT_DIRECTORY_UNUSABLE',
+    message: new RegExp(`by process ${process.pid}, through process \\d+.*shared: true`),
+  };
   await t.rejects(openStore({ directory }), locked);
   await first.close();
-  if (process.platform === 'linux') {
-    t.match(readFileSync('/proc/self/maps', 'utf8'), /classic-level/, 'LevelDB stays loaded');
-  }
   await run(process.execPath, [builtPath('bin/keelson.ts'), 'verify', directory]);
 
   const members = await freeMembers('a');
@@ -167,23 +165,6 @@ t.test('a directory has one opener, keeps its data, and passes keelson verify', 
   await using second = await openStore({ directory });
   t.equal(await valueOf(second, 'key'), 'kept');
   t.ok(await second.tryLock('lock'), 'closing released the lock');
-});
-
-t.test('the end of its thread reaches the program, which can open it again', async (t) => {
-  const directory = t.testdir();
-  const errors: string[] = [];
-  const logger = { ...nullLogger, error: (message: string) => errors.push(message) };
-  const started = once(process, 'worker');
-  await using store = await openStore({ directory, logger });
-  await store.put('key', 'kept');
-  const [worker] = (await started) as [Worker];
-  await worker.terminate();
-  const stopped = { code: 'STORE_STOPPED', retriable: false, message: /^The store has stopped/ };
-  await t.rejects(store.ended, stopped);
-  await t.rejects(store.get('key'), stopped);
-  t.same(errors, ['the store has stopped']);
-  await using again = await openStore({ directory });
-  t.equal(await valueOf(again, 'key'), 'kept');
 });
 
 t.test('a store that has run never opens empty, but a crashed first start does', async (t) => {
@@ -337,8 +318,10 @@ t.test('a longer list of members founds no second cluster, and needs a join', as
 t.test('an opening that is aborted leaves the directory free', async (t) => {
   const directory = t.testdir();
   const controller = new AbortController();
-  process.once('worker', () => controller.abort());
-  await t.rejects(openStore({ directory, signal: controller.signal }), { name: 'AbortError' });
+  const opening = openStore({ directory, signal: controller.signal });
+  // The member's process has been started by now.
+  controller.abort();
+  await t.rejects(opening, { name: 'AbortError' });
   await using store = await openStore({ directory });
   t.equal(await valueOf(store, 'key'), undefined);
 });

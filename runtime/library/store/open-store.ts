@@ -1,9 +1,10 @@
-/** Opens a store inside the calling process. Each form loads only its own code. */
+/** Opens a store that belongs to the calling program. Each form loads only its own code. */
 import { Module } from 'node:module';
 import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
 import { isOptions } from '../../../base/arguments/check-fields';
 import type * as Compiled from '../../../base/node/compiled-code';
+import type * as Launcher from './member/launch-member';
 import type * as Durable from './open-durable';
 import type * as InMemory from './open-in-memory';
 import { COMMON_RULES, type DurableOptions, type OpenStoreOptions } from './open-options';
@@ -14,7 +15,7 @@ const OWN_FILE = join('runtime', 'library', 'store', 'open-store.js');
 let durable: typeof Durable | undefined;
 
 /**
- * A store in this process, with the client of `connectStore`: in memory, durable in a `directory`,
+ * A store of this program, with the client of `connectStore`: in memory, durable in a `directory`,
  * `shared` with other processes, or replicated among `members`. It does not wait for a quorum;
  * `ready` does. Close it when done, or declare it with `await using`.
  */
@@ -24,7 +25,10 @@ export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedS
   if (hasNoDirectory && Object.keys(options).every((name) => name in COMMON_RULES)) {
     return (require('./open-in-memory') as typeof InMemory).openInMemory(options);
   }
-  return loadDurable().openDurable(options as DurableOptions);
+  const given = options as DurableOptions;
+  const { launchEarly, launchMember } = require('./member/launch-member') as typeof Launcher;
+  if (durable !== undefined) return durable.openDurable(given, launchMember);
+  return launchEarly(given, (launch) => loadDurable().openDurable(given, launch));
 }
 
 /** @internal The code of the forms with a directory. */

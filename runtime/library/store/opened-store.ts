@@ -1,4 +1,4 @@
-/** The client of a store that runs in this process, which it owns. */
+/** The client of a store that this program runs, which it owns. */
 import { checkArgument, checkFields, SIGNAL, STRING } from '../../../base/arguments/check-fields';
 import { explainDenial, throwExplained } from '../../../base/node/disk/denial';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
@@ -24,7 +24,7 @@ const RETRY_MS = 100;
 /** A running store, and the ways to reach it. */
 export interface RunningStore {
   readonly clock: Clock;
-  /** Connected to this process's own store. */
+  /** Connected to this program's own store. */
   readonly kv: AbortableKvClient;
   /** The way that `kv` takes, for a snapshot, which needs a connection of its own. */
   readonly network: Network;

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { builtPath } from '../../../base/node/package-info';
 import { openStore } from '../../store-entry';
-import { freeMembers, memberOptions } from './test-support';
+import { asPackagedProgram, freeMembers, memberOptions } from './test-support';
 
 /** The files and built-in modules that a new process loads for one read. */
 async function loadedFor(options: object) {
@@ -20,17 +20,22 @@ async function loadedFor(options: object) {
   return (await promisify(execFile)(process.execPath, args)).stdout;
 }
 
-t.test('a sole store loads no TLS, and a guest no engine', async (t) => {
-  const directory = t.testdir();
-  const sole = await loadedFor({ directory });
-  t.match(sole, /classic-level/);
-  t.notMatch(sole, /^NativeModule (tls|http2?)$/m);
-  await using host = await openStore({ directory, shared: true });
-  await host.ready();
-  t.notMatch(await loadedFor({ directory, shared: true }), /classic-level|store\/engine/);
-});
+t.test(
+  'the program of a sole store loads no addon and no TLS, and a guest no engine',
+  async (t) => {
+    const directory = t.testdir();
+    const sole = await loadedFor({ directory });
+    t.notMatch(sole, /classic-level|fs-native-extensions/);
+    t.notMatch(sole, /^NativeModule (tls|http2?)$/m);
+    await using host = await openStore({ directory, shared: true });
+    await host.ready();
+    t.notMatch(await loadedFor({ directory, shared: true }), /classic-level|store\/engine/);
+  },
+);
 
 t.test('only a store with members starts a thread for its WAL at once', async (t) => {
+  // Then the member's threads are in this process's report.
+  t.teardown(asPackagedProgram());
   type Report = { workers: Report[] };
   const nested = () => (process.report.getReport() as Report).workers.flatMap((it) => it.workers);
   const root = t.testdir();

@@ -1,10 +1,10 @@
-/** The errors of a worker thread of `openStore`, on their way to the program. */
+/** The errors of a helper of `openStore`, on their way to the program. */
 import { KeelsonError } from '../../../../base/error';
 import { systemCode } from '../../../../base/node/errors';
 import { describeWithCauses } from '../../../../base/thrown';
 import { withLibraryCode } from '../../raft/directory-error';
 
-/** An error as data, since a copy between threads loses the class and the code. */
+/** An error as data, since a copy loses the class and the code. */
 export interface Failure {
   readonly code: string;
   readonly message: string;

@@ -1,6 +1,8 @@
-/** Runs the member in its worker thread, where the program's event loop cannot delay Raft. */
-import type { MessagePort } from 'node:worker_threads';
+/** Runs the member in its helper, where the program's event loop cannot delay Raft. */
 import { systemRandom } from '../../../../base/node/crypto/real-random';
+import { lockDirectory, UNKNOWN_HOLDER } from '../../../../base/node/disk/directory-lock';
+import { HeldDirectory } from '../../../../base/node/disk/held-directory';
+import type { LocalLink } from '../../../../base/node/network/local-link';
 import { RealClock } from '../../../../base/node/real-clock';
 import type { Logger } from '../../../../base/ports/logger';
 import type { FirstStartWait } from '../../../../store/replica';
@@ -9,15 +11,36 @@ import { failureOf, type Failure } from './failure';
 import type { MemberPlan } from './plan';
 import { startEmbedded, type EmbeddedReplica, type MemberIdentity } from './start-embedded';
 
-/** The calls that the program makes, `open` first. */
+/** The calls that the program makes. */
 export class MemberHost {
   readonly #logger: Logger;
   readonly #cancel = new AbortController();
   #wait = Promise.withResolvers<FirstStartWait | undefined>();
   #member: EmbeddedReplica | undefined;
+  readonly #opened: PromiseWithResolvers<void> = Promise.withResolvers();
+  #unlock: (() => Promise<void>) | undefined;
 
   constructor(logger: Logger) {
     this.#logger = logger;
+  }
+
+  /**
+   * Locks a shared directory, or resolves with its holder. A lock of the program would end while
+   * this process still writes.
+   */
+  async lock(
+    directory: string,
+    directoryId: string,
+  ): Promise<string | undefined | { readonly failure: Failure }> {
+    try {
+      // It stays open until this helper ends, for the path of the lock's file.
+      const lock = await HeldDirectory.hold(directory, directoryId).use(lockDirectory);
+      if ('heldBy' in lock) return lock.heldBy ?? UNKNOWN_HOLDER;
+      this.#unlock = () => lock.release();
+      return undefined;
+    } catch (error) {
+      return { failure: failureOf(error) };
+    }
   }
 
   /** Resolves once the member listens. After a failure it holds nothing. */
@@ -31,7 +54,10 @@ export class MemberHost {
       this.#member = await startEmbedded(plan, context, { signal: this.#cancel.signal, onWait });
       return this.#member.identity;
     } catch (error) {
+      await this.#unlock?.();
       return { failure: failureOf(error) };
+    } finally {
+      this.#opened.resolve();
     }
   }
 
@@ -45,8 +71,9 @@ export class MemberHost {
     this.#cancel.abort();
   }
 
-  connect(port: MessagePort): void {
-    this.#member?.network.connect(port);
+  /** Takes a link of the program. It waits for `open`, which saves the client's backoff. */
+  accept(link: LocalLink): void {
+    void this.#opened.promise.then(() => link.offer((it) => this.#member?.network.acceptOwn(it)));
   }
 
   /** Resolves when the member has stopped. After a failure, nothing may be synced again (R61). */
@@ -60,6 +87,10 @@ export class MemberHost {
   }
 
   async close(): Promise<void> {
-    if (this.#member) await closeMember(this.#member, this.#logger, 'the store has closed');
+    try {
+      if (this.#member) await closeMember(this.#member, this.#logger, 'the store has closed');
+    } finally {
+      await this.#unlock?.();
+    }
   }
 }

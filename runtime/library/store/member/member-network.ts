@@ -1,13 +1,11 @@
 /**
- * The network of a member in a worker thread: its peers', if it has any, plus the links of its own
+ * The network of a member of `openStore`: its peers', if it has any, plus the links of its own
  * program, and of the processes that share its directory.
  */
 import { createServer } from 'node:net';
-import type { MessagePort } from 'node:worker_threads';
 import { containFaults } from '../../../../base/http/contain-faults';
 import { listenOn } from '../../../../base/node/network/listen-on';
 import { loadWsNetwork } from '../../../../base/node/network/load-ws-network';
-import { acceptPort } from '../../../../base/node/network/port-link';
 import type { WsNetwork } from '../../../../base/node/network/ws-network';
 import type {
   Acceptor,
@@ -58,15 +56,10 @@ export class MemberNetwork implements Network {
     return this.#peers.dial(address, protocol, handler);
   }
 
-  /** Takes a link of the member's own program. */
-  connect(port: MessagePort): void {
-    acceptPort(port, (link) => this.#acceptOwn(link));
-  }
-
   /** Takes the links of the owner's other processes. Resolves with how to end them. */
   async share(socketPath: string): Promise<() => Promise<void>> {
     const accept: Acceptor = (link, protocol) =>
-      protocol === 'kv' ? this.#acceptOwn(link) : undefined;
+      protocol === 'kv' ? this.acceptOwn(link) : undefined;
     let guests: ReturnType<WsNetwork['adopt']> | undefined;
     // WebSockets, and HTTP and TLS with them, are loaded for the first guest.
     const server = createServer({ allowHalfOpen: true }, (socket) => {
@@ -81,7 +74,8 @@ export class MemberNetwork implements Network {
     };
   }
 
-  #acceptOwn(link: Link): LinkHandler | undefined {
+  /** Takes a link of the member's own program. */
+  acceptOwn(link: Link): LinkHandler | undefined {
     this.#ownLinks.add(link);
     const handler = this.#accept?.(link, 'kv');
     if (handler === undefined) return undefined;

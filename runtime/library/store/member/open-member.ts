@@ -1,6 +1,6 @@
 /**
- * The durable forms of `openStore`, on the program's side of the member's thread. The client stays
- * with its own member, over a message port. Only calls that need another member use the network.
+ * The durable forms of `openStore`, on the program's side of the member's helper. The client stays
+ * with its own member, over their pipe. Only calls that need another member use the network.
  */
 import { abortable } from '../../../../base/async/abortable';
 import { RealClock } from '../../../../base/node/real-clock';
@@ -18,7 +18,8 @@ import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
 import { addMember, join } from '../../../../store/replica/first-start/join';
 import { isGrowing, watchJoin } from '../../../../store/replica/first-start/join-watch';
-import { startMemberThread } from './member-thread';
+import type { Launch } from './launch-member';
+import { MemberHandle } from './member-handle';
 import { OwnMember } from './own-member';
 import { checkOptions, peerNetworkOf, peerOptionsOf, planMember } from './plan';
 
@@ -32,6 +33,7 @@ interface Surroundings extends Omit<KvClientOptions, 'endpoints'> {
   /** Unlike `network`, it has no login. */
   readonly peers: KvClientOptions['network'];
   readonly sink: RaftLogger;
+  readonly launch: Launch;
 }
 
 /** A member that runs, or waits for the other founders. */
@@ -40,8 +42,8 @@ interface BegunMember {
   readonly logger: Logger;
 }
 
-/** Starts the member. If that fails, its thread has ended and its directory is free. */
-export async function openMember(given: DurableOptions): Promise<OpenedStore> {
+/** Starts the member. If that fails, its helper has ended and its directory is free. */
+export async function openMember(given: DurableOptions, launch: Launch): Promise<OpenedStore> {
   const checked = checkOptions(given);
   if (checked.members !== undefined && checked.selfHeal !== true) {
     requireStartChoice('openStore', checked);
@@ -55,7 +57,7 @@ export async function openMember(given: DurableOptions): Promise<OpenedStore> {
   const sink = options.logger ?? libraryLogger('keelson/store', clock);
   const common = { clock, random: systemRandom().random, requestTimeoutMs };
   const joining = { ...common, network: withLogin(peers, { isMember: true }) };
-  const { member, logger } = await beginMember(options, { ...joining, peers, sink });
+  const { member, logger } = await beginMember(options, { ...joining, peers, sink, launch });
   const { network, config } = member;
   const endpoints = config.peers.map(({ address }) => address);
   const store = new OpenedStore({
@@ -75,7 +77,7 @@ export async function openMember(given: DurableOptions): Promise<OpenedStore> {
     stop: () => member.stop(),
   });
   try {
-    // Not earlier: to the next start, a thread that was ended midway would look like a crash.
+    // Not earlier: to the next start, a member that was ended midway would look like a crash.
     signal?.throwIfAborted();
     if (options.join !== true && !(config.isJoining === true && isMeantToVote(config.memberId)))
       return store;
@@ -96,7 +98,7 @@ function hasBegunFounding({ directory, bootstrap }: DurableOptions): boolean {
 
 /** Resolves once the member runs, or has turned out to wait for another founder. */
 async function beginMember(options: DurableOptions, edges: Surroundings): Promise<BegunMember> {
-  const { clock, peers, sink } = edges;
+  const { clock, peers, sink, launch } = edges;
   const plan = planMember(options);
   const { config, directory, first } = plan;
   const names = new Map(config.peers.map((each) => [each.memberId, each.name]));
@@ -118,13 +120,13 @@ async function beginMember(options: DurableOptions, edges: Surroundings): Promis
     if (waitedMs >= patienceMs + (wait.lacksPeer ? 0 : AGREEMENT_MS)) stalled.resolve();
   };
   const member: OwnMember = new OwnMember(config, peers, (signal) =>
-    startMemberThread(plan, logger, { signal, onWait }),
+    new MemberHandle(launch(), clock, logger).open(plan, { signal, onWait }),
   );
   const until = (event: Event, signal = options.signal): Promise<unknown> =>
     abortable(Promise.race([member.started, event.promise]), signal);
   try {
     if (first?.intent === 'join') {
-      // The time that the thread takes to start is not the join's.
+      // The time that the helper takes to start is not the join's.
       await until(asked);
       await watchJoin(options, edges, sink, (signal) => until(identified, signal));
     }

@@ -2,16 +2,15 @@
  * The program's way to its own member, which may not run yet. A founder waits for all the others
  * (S68), and `openStore` resolves meanwhile, because a program may await each before the next.
  */
-import { dialPort } from '../../../../base/node/network/port-link';
 import { unusableLink } from '../../../../base/node/network/unusable-link';
 import type { Network } from '../../../../base/ports/network';
 import { withLogin } from '../../../../store/wire';
-import type { MemberThread } from './member-thread';
+import type { RunningMember } from './member-handle';
 import type { MemberPlan } from './plan';
 
 /** A member from its first start on. */
 export class OwnMember {
-  /** Reaches the member over a message port, and the others with its login. */
+  /** Reaches the member directly, and the others with its login. */
   readonly network: Network;
   /** Rejects if the start fails. The member then holds nothing. */
   readonly started: Promise<unknown>;
@@ -22,33 +21,33 @@ export class OwnMember {
   /** As planned, until the member has started and knows its IDs. */
   config: MemberPlan['config'];
   readonly #cancel = new AbortController();
-  #running: { readonly thread: MemberThread; readonly signed: Network } | undefined;
+  #running: { readonly member: RunningMember; readonly signed: Network } | undefined;
 
   /** `start` may go on after its signal has aborted. */
   constructor(
     planned: MemberPlan['config'],
     peers: Network,
-    start: (signal: AbortSignal) => Promise<MemberThread>,
+    start: (signal: AbortSignal) => Promise<RunningMember>,
   ) {
     this.config = planned;
-    const starting = start(this.#cancel.signal).then((thread) => {
-      const { config, password } = thread;
+    const starting = start(this.#cancel.signal).then((member) => {
+      const { config, password } = member;
       this.config = config;
       const signed = withLogin(peers, { isMember: true, password }, config.clusterId);
-      this.#running = { thread, signed };
-      return thread;
+      this.#running = { member, signed };
+      return member;
     });
     this.started = starting;
     this.failed = starting.then(
-      (thread) => thread.failed,
+      (member) => member.failed,
       (error: unknown) => error,
     );
     this.network = {
       listen: () => Promise.reject(new Error('A client does not listen')),
       dial: (address, protocol, handler) => {
         if (this.#running === undefined) return unusableLink(address, handler, this.obstacle);
-        const { thread, signed } = this.#running;
-        if (address === planned.address) return dialPort(thread.connect, handler);
+        const { member, signed } = this.#running;
+        if (address === planned.address) return member.dial(handler);
         return signed.dial(address, protocol, handler);
       },
     };
@@ -58,6 +57,6 @@ export class OwnMember {
   async stop(): Promise<void> {
     this.#cancel.abort();
     await Promise.allSettled([this.started]);
-    await this.#running?.thread.stop();
+    await this.#running?.member.stop();
   }
 }

@@ -40,7 +40,7 @@ import {
 import { checkMembers, MEMBER_RULES } from '../../raft/options';
 import { COMMON_RULES, historyKeptMsOf, type DurableOptions } from '../open-options';
 
-/** All that the member's thread needs, as plain data. */
+/** All that the member's helper needs, as plain data. */
 export interface MemberPlan {
   readonly directory: string;
   readonly config: ReplicaConfig & { readonly raft: RaftSettings };
@@ -50,7 +50,7 @@ export interface MemberPlan {
   readonly directoryId?: string | undefined;
   /** Set if the member has no data, and must first ask its peers (S68). */
   readonly first?: Pick<FirstStartOptions, 'intent' | 'mayFound'>;
-  /** The program then holds the directory's lock. */
+  /** The helper has then locked the directory before it gets the plan. */
   readonly isShared?: boolean;
   /** The program has created the directory, but its thread may not sync. */
   readonly isUnsynced?: boolean;

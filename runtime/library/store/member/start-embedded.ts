@@ -15,13 +15,14 @@ import {
   type FirstStart,
   type StoreSite,
 } from '../../../member/start-store-member';
-import { embeddedBudget } from '../../../member/buffer-sizes';
+import { bufferSizes } from '../../../member/buffer-sizes';
 import { writeKnownPeers } from '../../../../setup/data-dir/known-peers';
 import type { ServiceContext } from '../../../service';
 import { inheritedDeadlines, takeFolderOf, takeSharedFolder } from '../shared/shared-directory';
 import { checkMembers, hearPeers } from './hear-peers';
 import { MemberNetwork } from './member-network';
 import { peerNetworkOf, withStoredIdentity, type MemberPlan } from './plan';
+import { lockWaitMs } from './predecessor';
 import { clearOverdue, takeAddress } from './sole-store';
 
 const REMEDIES = {
@@ -75,7 +76,7 @@ export async function startEmbedded(
     {
       directory,
       directoryId,
-      lock: plan.isShared === true ? 'held' : { waitMs: 0, remedy },
+      lock: plan.isShared === true ? 'held' : { waitMs: lockWaitMs, remedy },
       // With `members`, even a sole voter can get peers while it runs.
       disk: { writer: hasPeers ? undefined : new InlineWriter(load) },
       otherFiles: 'allowed',
@@ -135,7 +136,7 @@ async function assemble(
   const opened = await site.open({
     config: {
       ...config,
-      memory: embeddedBudget(),
+      ...bufferSizes(config.retention?.retainedBytes),
       votesOnceCaughtUp: true,
       announcesAddress: true,
     },

@@ -1,11 +1,21 @@
-/** The entry point of a member's worker thread. */
+/** The program of a member's helper. */
+import { lockOnBehalfOf } from '../../../../base/node/disk/directory-lock';
+import { programId } from '../../../../base/node/process/helper/begin';
+import { serveProgram } from '../../../../base/node/process/helper/serve-program';
 import type { LogFields } from '../../../../base/ports/logger';
-import { send, serveCalls } from '../../../../base/node/thread/serve-calls';
+import { tuneReplicaProcess } from '../../../process-tuning';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { MemberHost } from './member-host';
 
-const forward = (level: string) => (message: string, fields?: LogFields) =>
-  send({ kind: 'log', serverId: 0, line: JSON.stringify([level, message, fields]) });
+const program = programId();
+if (program !== undefined) {
+  tuneReplicaProcess();
+  lockOnBehalfOf(program);
+}
 
-const logger = { info: forward('info'), warn: forward('warn'), error: forward('error') };
-serveCalls(new MemberHost(adaptLogger(logger, new Map(), {})));
+serveProgram((log) => {
+  const forward = (level: string) => (message: string, fields?: LogFields) =>
+    log(JSON.stringify([level, message, fields]));
+  const logger = { info: forward('info'), warn: forward('warn'), error: forward('error') };
+  return new MemberHost(adaptLogger(logger, new Map(), {}));
+});

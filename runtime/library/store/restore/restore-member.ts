@@ -41,7 +41,7 @@ export async function restoreMember(
   // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
   requireNative('level');
   const entry = builtPath('runtime/library/store/restore/entry.ts');
-  const thread = new CallThread<RestoreHost>(entry, undefined, {}, 'restore');
+  const thread = new CallThread<RestoreHost>(entry, undefined, 'restore');
   const restoring = thread.call('restore', task);
   // The restore reports a thread that has ended.
   const stopListening = onAbort(signal, () => void thread.call('abort').catch(() => undefined));

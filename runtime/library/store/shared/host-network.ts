@@ -1,42 +1,43 @@
 /**
  * The network of a shared store's client: every address leads to the host. When a link fails, this
- * process tries to take the directory's lock, and hosts the store if it gets it. The client does
- * the rest, as for a replica that restarts: it dials again, repeats its writes and resumes its
- * watches.
+ * process looks whether the directory is free, and hosts the store if its member gets the lock. The
+ * client does the rest, as for a replica that restarts: it dials again, repeats its writes and
+ * resumes its watches.
  *
  *   guest --got the lock--> starting --> host (until it closes, or its store fails)
  *     ^--------failed----------'
  *
- * The lock is taken in the program's thread, so that only the winner starts a member's thread.
+ * The programs first compete for a claim, so that only the winner starts a helper.
  */
-import type { MessagePort } from 'node:worker_threads';
 import { loadWsNetwork } from '../../../../base/node/network/load-ws-network';
-import { lockDirectory, UNKNOWN_HOLDER } from '../../../../base/node/disk/directory-lock';
-import { dialPort } from '../../../../base/node/network/port-link';
+import { claimDirectory, seenHolderOf } from '../../../../base/node/disk/directory-lock';
 import { unusableLink } from '../../../../base/node/network/unusable-link';
 import type { Clock } from '../../../../base/ports/clock';
-import type { DirectoryLock } from '../../../../base/ports/disk';
 import type { Logger } from '../../../../base/ports/logger';
 import type { Link, LinkHandler, Network, Protocol } from '../../../../base/ports/network';
 import { describeWithCauses } from '../../../../base/thrown';
-import type { MemberThread } from '../member/member-thread';
+import type { MemberHandle } from '../member/member-handle';
+import type { MemberPlan } from '../member/plan';
 import type { SharedDirectory } from './shared-directory';
 import { TakeoverClock } from './takeover-clock';
 
 /** After a failed start, the other processes have this long to take the lock. */
 const PAUSE_MS = 2_000;
 
+type Candidate = Pick<MemberHandle, 'lock' | 'open' | 'dial' | 'expectEnd' | 'stop'>;
+
 export interface HostNetworkOptions {
   readonly directory: SharedDirectory;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Starts the member. It is called with the lock held. */
-  readonly start: () => Promise<MemberThread>;
+  /** Starts a helper for the member. */
+  readonly candidate: () => Candidate;
+  /** It is called with the lock held. */
+  readonly plan: () => MemberPlan;
 }
 
 type Role =
-  | { readonly kind: 'guest' | 'starting' }
-  | { readonly kind: 'host'; readonly thread: MemberThread; readonly lock: DirectoryLock };
+  { readonly kind: 'guest' } | { readonly kind: 'starting' | 'host'; readonly member: Candidate };
 
 /** Reaches the host of a directory, or becomes it. */
 export class HostNetwork implements Network {
@@ -48,6 +49,7 @@ export class HostNetwork implements Network {
   readonly #failed = Promise.withResolvers<unknown>();
   #socket: Network | undefined;
   #role: Role = { kind: 'guest' };
+  #latest: Candidate | undefined;
   #attempt: Promise<void> | undefined;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   /** Why this process is not the host. */
@@ -77,7 +79,7 @@ export class HostNetwork implements Network {
     if (this.#isClosed || this.failIfGone()) {
       return unusableLink(address, handler, 'the store has stopped');
     }
-    if (this.#role.kind !== 'guest') return dialPort((port) => void this.#connect(port), handler);
+    if (this.#role.kind !== 'guest') return this.#role.member.dial(handler);
     const { socketPath, held } = this.#options.directory;
     this.#socket ??= loadWsNetwork({ security: { kind: 'plaintext' }, socketPath });
     const link = this.#socket.dial(address, protocol, {
@@ -112,40 +114,60 @@ export class HostNetwork implements Network {
   /** Stops the member if it runs here, and only then lets another process take over. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#latest?.expectEnd();
     await Promise.allSettled([this.#attempt]);
     if (this.#role.kind !== 'host') return;
-    const { thread, lock } = this.#role;
     try {
-      await this.requestClock.pauseDuring(thread.stop());
+      await this.requestClock.pauseDuring(this.#role.member.stop());
     } catch (error) {
       // A missing file would hide the cause.
       if (this.#options.directory.held.loss() === undefined) throw error;
-    } finally {
-      await lock.release();
     }
   }
 
   async #host(): Promise<void> {
-    const { directory, start } = this.#options;
-    const lock = await directory.held.use(lockDirectory);
-    if ('heldBy' in lock) {
-      this.#obstacle = `the directory is locked by ${lock.heldBy ?? UNKNOWN_HOLDER}`;
-      return this.requestClock.checkHolder();
-    }
-    if (this.#isClosed) return lock.release();
-    this.#role = { kind: 'starting' };
+    const { held } = this.#options.directory;
+    const holder = (await held.use(seenHolderOf)) ?? (await this.#startIfFirst());
+    if (holder === undefined) return;
+    this.#obstacle = `the directory is locked by ${holder}`;
+    await this.requestClock.checkHolder();
+  }
+
+  /** Resolves with who is in the way, if anyone. */
+  async #startIfFirst(): Promise<string | undefined> {
+    const claim = await this.#options.directory.held.use(claimDirectory);
+    if (claim === undefined) return 'a process that is starting';
     try {
-      const thread = await this.requestClock.pauseDuring(start());
-      this.requestClock.resume('serving');
-      this.#role = { kind: 'host', thread, lock };
-      void thread.failed.then((cause) => {
+      if (this.#isClosed) return undefined;
+      const holder = await this.requestClock.pauseDuring(this.#start());
+      if (holder === undefined) this.requestClock.resume('serving');
+      return holder;
+    } catch (error) {
+      this.requestClock.resume('failed');
+      throw error;
+    } finally {
+      await claim.release();
+    }
+  }
+
+  async #start(): Promise<string | undefined> {
+    const { directory, candidate, plan } = this.#options;
+    const member = (this.#latest = candidate());
+    try {
+      const holder = await member.lock(directory.path, directory.held.id);
+      if (holder !== undefined) return holder;
+      this.#role = { kind: 'starting', member };
+      const { failed } = await member.open(plan());
+      this.#role = { kind: 'host', member };
+      void failed.then((cause) => {
         if (!this.failIfGone()) this.#failed.resolve(cause);
       });
-    } catch (error) {
-      this.#role = { kind: 'guest' };
-      this.requestClock.resume('failed');
-      await lock.release();
-      throw error;
+      return undefined;
+    } finally {
+      if (!this.isHost) {
+        this.#role = { kind: 'guest' };
+        await member.stop();
+      }
     }
   }
 
@@ -160,12 +182,5 @@ export class HostNetwork implements Network {
       this.#pausedUntilMs = clock.monotonicMs() + PAUSE_MS;
       logger.error('failed to take over the store', { error });
     });
-  }
-
-  /** A link waits for a member that is starting, which saves the client's backoff. */
-  async #connect(port: MessagePort): Promise<void> {
-    await Promise.allSettled([this.#attempt]);
-    if (this.#role.kind === 'host') this.#role.thread.connect(port);
-    else port.close();
   }
 }

@@ -8,8 +8,9 @@ import { delay } from '../../../../base/ports/clock';
 import { storeError } from '../../../../store';
 import { createKvClient } from '../../../../store/wire';
 import { adaptLogger } from '../../raft/adapt-logger';
-import { startMemberThread } from '../member/member-thread';
-import { checkOptions, planMember } from '../member/plan';
+import type { Launch } from '../member/launch-member';
+import { MemberHandle } from '../member/member-handle';
+import { checkOptions, planMember, type MemberPlan } from '../member/plan';
 import type { DurableOptions } from '../open-options';
 import { OpenedStore } from '../opened-store';
 import { HostNetwork } from './host-network';
@@ -22,6 +23,7 @@ const CHECK_INTERVAL_MS = 250;
 /** Resolves once a host has responded, in this process or another. */
 export async function openShared(
   unchecked: DurableOptions,
+  launch: Launch,
   { keepsOldFormat = false } = {},
 ): Promise<{ readonly store: OpenedStore; readonly network: HostNetwork }> {
   const options = checkOptions(unchecked);
@@ -33,12 +35,13 @@ export async function openShared(
   const given = options.logger ?? libraryLogger('keelson/store', clock);
   const logger = adaptLogger(given, new Map(), {});
   let { bootstrap } = options;
-  const start = async (): ReturnType<typeof startMemberThread> => {
-    const { config, ...plan } = planMember({ ...options, directory: path, bootstrap });
+  const plan = (): MemberPlan => {
+    const { config, ...rest } = planMember({ ...options, directory: path, bootstrap });
     const shared = { isShared: true, isUnsynced: !maySync(), directoryId: held.id };
-    return startMemberThread({ ...plan, ...shared, config: { ...config, keepsOldFormat } }, logger);
+    return { ...rest, ...shared, config: { ...config, keepsOldFormat } };
   };
-  const network = new HostNetwork({ directory, clock, logger, start });
+  const candidate = (): MemberHandle => new MemberHandle(launch(), clock, logger);
+  const network = new HostNetwork({ directory, clock, logger, candidate, plan });
   const { random } = systemRandom();
   const kv = createKvClient({
     network,

@@ -72,6 +72,8 @@ export function otherOwnerOf(path: string): number | undefined {
 }
 
 function hasProc(): boolean {
+  const { permission } = process as Partial<NodeJS.Process>;
+  if (permission?.has('fs.read', DESCRIPTORS) === false) return false;
   return process.platform === 'linux' && existsSync(DESCRIPTORS);
 }
 

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { builtPath } from '../../../../base/node/package-info';
 import { openStore } from '../../../store-entry';
+import { memberIn } from '../test-support';
 import { hostOf, startSharing } from './test-support';
 
 /** Longer than any test, so only the death of its holder can release a lock. */
@@ -104,7 +105,8 @@ t.test('a release that times out takes effect once the host responds', async (t)
   const host = await start(t, directory);
   const guest = await start(t, directory, 1_000);
   await guest.ask('store.lock("lock").then((lock) => void (globalThis.lock = lock))');
-  host.signal('SIGSTOP');
+  const member = memberIn(directory);
+  process.kill(member, 'SIGSTOP');
   const readUntilStopped = async () => {
     for (;;) await guest.ask('store.get("key").then(() => 0)');
   };
@@ -112,11 +114,12 @@ t.test('a release that times out takes effect once the host responds', async (t)
   t.equal(await guest.ask('lock.signal.aborted'), false);
   await t.rejects(guest.ask('lock.release()'), { code: /STORE_(TIMEOUT|UNREACHABLE)/ });
   await host.kill();
+  process.kill(member, 'SIGKILL');
   await using store = await openStore({ directory, shared: true, requestTimeoutMs: 60_000 });
   t.ok(await store.lock('lock'));
 });
 
-/** In all threads, the wall clock and the uptime are a day ahead once a file exists. */
+/** In the program and its member, the wall clock and the uptime are a day ahead once a file exists. */
 const SLEEP = `
   const fs = require('node:fs');
   const os = require('node:os');
@@ -125,12 +128,9 @@ const SLEEP = `
   const sleptMs = () => (fs.existsSync(__dirname + '/asleep') ? 86400000 : 0);
   Date.now = () => now() + sleptMs();
   os.uptime = () => uptime() + sleptMs() / 1000;
-  const threads = require('node:worker_threads');
-  threads.Worker = class extends threads.Worker {
-    constructor(script, options) {
-      super(script, { ...options, execArgv: ['--require', __filename] });
-    }
-  };`;
+  const children = require('node:child_process');
+  const { spawn } = children;
+  children.spawn = (node, args, options) => spawn(node, ['-r', __filename, ...args], options);`;
 
 const SLEEPER = `
   require('./sleep.cjs');
@@ -162,12 +162,16 @@ for (const form of ['memory', 'sole', 'shared']) {
   });
 }
 
-t.test('a frozen host keeps the directory, and all continue when it resumes', async (t) => {
+t.test('a frozen member keeps the directory, and all continue when it resumes', async (t) => {
   const directory = t.testdir();
   const host = await start(t, directory);
   await using store = await openStore({ directory, shared: true, requestTimeoutMs: 3_000 });
   host.signal('SIGSTOP');
-  // The member's thread serves requests until the main thread has received the signal.
+  t.ok(await store.put('key', ''), 'a frozen program holds up no other');
+  host.signal('SIGCONT');
+  const member = memberIn(directory);
+  process.kill(member, 'SIGSTOP');
+  // The member serves requests until it has received the signal.
   const readUntilStopped = async () => {
     for (;;) await store.get('key');
   };
@@ -176,7 +180,7 @@ t.test('a frozen host keeps the directory, and all continue when it resumes', as
     code: 'STORE_UNREACHABLE',
     message: new RegExp(`locked by process ${host.pid}.* frozen`),
   });
-  host.signal('SIGCONT');
+  process.kill(member, 'SIGCONT');
   await host.ask('store.put("key", "")');
   await store.ready();
   t.equal(hostOf(directory), host.pid);

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { RealClock } from '../../../../base/node';
+import type { Clock } from '../../../../base/ports/clock';
 import { nullLogger } from '../../../../base/ports/logger';
 import { ManualClock } from '../../../../base/test-support/manual-clock';
 import { LIFELONG_TTL_SECONDS } from '../../../../store/client';
@@ -10,7 +11,7 @@ import { openStore, type OpenedStore } from '../../../store-entry';
 import type { DurableOptions } from '../open-options';
 import { HostNetwork } from './host-network';
 import { LockOwner } from './lock-owners';
-import { checkFileSystem, openSharedDirectory } from './shared-directory';
+import { checkFileSystem, openSharedDirectory, type SharedDirectory } from './shared-directory';
 
 const open = (directory: string, options: Partial<DurableOptions> = {}) =>
   openStore({ directory, shared: true, requestTimeoutMs: 60_000, ...options });
@@ -52,6 +53,16 @@ t.test('when the host closes, writes, watches and locks continue', async (t) => 
   t.ok((await guest.txn({ compare: [lock.fence] })).succeeded);
 });
 
+/** A network whose helper takes as long as `start` to ask for the lock. */
+function networkOf(directory: SharedDirectory, clock: Clock, start: () => Promise<never>) {
+  const unused = (): never => {
+    throw new Error('the member gets no lock');
+  };
+  const stop = () => Promise.resolve();
+  const candidate = () => ({ lock: start, open: unused, dial: unused, expectEnd: unused, stop });
+  return new HostNetwork({ directory, clock, logger: nullLogger, candidate, plan: unused });
+}
+
 t.test('a guest waits for a host that starts, but not for one that shows no life', async (t) => {
   const root = t.testdir();
   const started = Promise.withResolvers<never>();
@@ -60,7 +71,7 @@ t.test('a guest waits for a host that starts, but not for one that shows no life
     t.teardown(() => directory.held.close());
     const locked: PromiseWithResolvers<void> = Promise.withResolvers();
     const start = () => (locked.resolve(), started.promise);
-    void t.rejects(new HostNetwork({ directory, clock, logger: nullLogger, start }).tryToHost());
+    void t.rejects(networkOf(directory, clock, start).tryToHost());
     await locked.promise;
     return directory.path;
   };
@@ -84,7 +95,7 @@ t.test("a process's own start takes no request time, unless the last one failed"
     clock.advance(60_000);
     throw new Error('damaged');
   };
-  const network = new HostNetwork({ directory, clock, logger: nullLogger, start });
+  const network = networkOf(directory, clock, start);
   for (const countedMs of [0, 60_000]) {
     await t.rejects(network.tryToHost(), /damaged/);
     t.equal(network.requestClock.monotonicMs(), countedMs);

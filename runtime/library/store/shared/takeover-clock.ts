@@ -1,7 +1,8 @@
 /**
  * The clock of a shared store's client. It is paused while a host starts or stops, which on a
  * busy machine takes longer than any request timeout. Meanwhile the host keeps touching its lock
- * file. One that is frozen does not, so the clock runs again and requests time out.
+ * file, or the directory until there is one. A host that is frozen does not, so the clock runs
+ * again and requests time out.
  */
 import { stat, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,6 +15,7 @@ const PAUSE_MS = 1_500;
 /** Timers run as usual; only `monotonicMs` pauses. */
 export class TakeoverClock implements Clock {
   readonly #clock: Clock;
+  readonly #directory: string;
   readonly #lockFile: string;
   #nowMs = 0;
   /** The real time from which time counts again. */
@@ -23,6 +25,7 @@ export class TakeoverClock implements Clock {
 
   constructor(clock: Clock, directory: string) {
     this.#clock = clock;
+    this.#directory = directory;
     this.#lockFile = join(directory, 'lock');
     this.#countsFromMs = clock.monotonicMs();
   }
@@ -41,14 +44,14 @@ export class TakeoverClock implements Clock {
     return this.#clock.after(ms, run);
   }
 
-  /** Pauses the clocks of all processes until `work` settles. The caller has the lock. */
+  /** Pauses the clocks of all processes until `work` settles. The caller is the host, or next. */
   async pauseDuring<T>(work: Promise<T>): Promise<T> {
     let cancel: Cancel;
     const touch = (): void => {
       this.#pause(PAUSE_MS);
       const now = new Date(this.wallMs());
       // At worst the others time out.
-      utimes(this.#lockFile, now, now).catch(() => undefined);
+      void this.#atMark((path) => utimes(path, now, now));
       cancel = this.after(TOUCH_INTERVAL_MS, touch);
     };
     touch();
@@ -57,7 +60,7 @@ export class TakeoverClock implements Clock {
 
   /** Pauses if the lock's holder has touched the file since the last call. */
   async checkHolder(): Promise<void> {
-    const touchedMs = (await stat(this.#lockFile).catch(() => undefined))?.mtimeMs;
+    const touchedMs = (await this.#atMark((path) => stat(path)))?.mtimeMs;
     if (touchedMs !== this.#touchedMs) this.#pause(PAUSE_MS);
     this.#touchedMs = touchedMs;
   }
@@ -66,6 +69,12 @@ export class TakeoverClock implements Clock {
   resume(outcome: 'serving' | 'failed'): void {
     this.#pause(0);
     this.#isEnabled = outcome === 'serving';
+  }
+
+  #atMark<T>(use: (path: string) => Promise<T>): Promise<T | undefined> {
+    return use(this.#lockFile)
+      .catch(() => use(this.#directory))
+      .catch(() => undefined);
   }
 
   #pause(ms: number): void {
