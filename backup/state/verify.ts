@@ -5,7 +5,7 @@ import { inspectLog, type Index, type LogReport } from '../../raft';
 import { isStoreError } from '../../store';
 import { openCurrentLayout } from '../../store/legacy';
 import { META_KEYS } from '../../store/mvcc';
-import { Applier, isLogDeferred, isSoleVoter } from '../../store/replica';
+import { Applier, describeOtherLog, hasOtherLog, isLogDeferred, isSoleVoter } from '../../store/replica';
 import { SnapshotCheck, StateStore } from '../../store/state';
 import type { OfflineMember } from './offline-member';
 import type { OnProgress } from '../file/progress';
@@ -34,6 +34,7 @@ export async function verifyMember(
   onProgress?: OnProgress,
 ): Promise<VerifiedMember | 'blank'> {
   const log = await inspectLog(member.disk, 'wal');
+  checkOwner(member, log);
   if (log.damage !== undefined) {
     const { name, at, what } = log.damage;
     throw new CommandError(`CORRUPT WAL, ${name}, byte ${at}: ${what}; ${LOG_REMEDY}.`);
@@ -50,6 +51,18 @@ export async function verifyMember(
   return { revision: state.revision, keys: state.keys, lastIndex, lastTerm };
 }
 
+function checkOwner({ clusterId, memberId }: OfflineMember, { segments }: LogReport): void {
+  for (const { header } of segments) {
+    if (header === undefined) continue;
+    if (header.clusterId === clusterId && header.memberId === memberId) continue;
+    throw new CommandError(
+      `The WAL belongs to member ${header.memberId} of cluster ${header.clusterId}, but ` +
+        `member.json names ${memberId} of ${clusterId}. Put this member's own files back, or ` +
+        'replace it.',
+    );
+  }
+}
+
 interface SoundState {
   readonly index: number;
   readonly term: number;
@@ -60,7 +73,7 @@ interface SoundState {
 }
 
 async function verifyState(
-  { disk, engines, clusterId, memberId, clock }: OfflineMember,
+  { disk, engines, clusterId, memberId, clock, location }: OfflineMember,
   log: LogReport,
   onProgress?: OnProgress,
 ): Promise<SoundState | 'missing' | 'empty'> {
@@ -70,7 +83,12 @@ async function verifyState(
     const engine = await openCurrentLayout(engines, { clusterId, clock });
     if (engine.getSync(META_KEYS.applied) === undefined) return 'empty';
     const store = await StateStore.open({ engine, clusterId });
-    if (isSoleVoter(store, memberId)) await applyLastWrites(store, log);
+    if (isSoleVoter(store, memberId)) {
+      const logId = log.segments[0]?.header?.logId;
+      const isOther = logId !== undefined && (await hasOtherLog(disk, store, logId));
+      if (isOther) throw new CommandError(`${describeOtherLog(location)}.`);
+      await applyLastWrites(store, log);
+    }
     const { keys } = await readAll(store, onProgress);
     const installedIndex = store.installedSnapshot()?.index ?? 0;
     const { index, term } = store.applied();

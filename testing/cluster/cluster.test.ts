@@ -1,9 +1,10 @@
 /** `startCluster` and `connectStore`, on real processes. */
-import { existsSync, readdirSync, readFileSync, watch } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync, watch } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
+import { pollUntil } from '../../base/test-support/wait';
 import type { ClusterFile } from '../../setup/data-dir/data-directory';
 import { connectStore } from '../../runtime/store-entry';
 import { startCluster, type Cluster } from '../index';
@@ -122,6 +123,19 @@ t.test('bad options are rejected, and leave no file', async (t) => {
   await t.rejects(startCluster({ replica: 3 } as never), /unknown option "replica"/);
   await t.rejects(startCluster({ apiservers: 2, enableFaults: true }), /single API server/);
   await t.rejects(startCluster({ controllers: ['nonsense'] }), /nonsense/);
+  t.strictSame(readdirSync(folder), []);
+});
+
+t.test('a signal ends the start, which leaves no file', async (t) => {
+  const folder = t.testdir();
+  t.intercept(process, 'env', { value: { ...process.env, TMPDIR: folder } });
+  await t.rejects(startCluster({ signal: AbortSignal.abort() }), { name: 'AbortError' });
+  await t.rejects(startCluster({ signal: AbortSignal.timeout(1) }), { name: 'TimeoutError' });
+  const controller = new AbortController();
+  const starting = startCluster({ signal: controller.signal });
+  await pollUntil(() => globSync(`${folder}/**/member.json`).length > 0);
+  controller.abort();
+  await t.rejects(starting, { name: 'AbortError' });
   t.strictSame(readdirSync(folder), []);
 });
 

@@ -1,4 +1,5 @@
 /** WebSockets as a `Network`: the shared suite over TLS and plain, and what is special to TLS. */
+import dns from 'node:dns';
 import { isIP, connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { networkConformance, type NetworkUnderTest } from '../../ports/network-conformance';
@@ -244,6 +245,25 @@ t.test('an invalid address is reported as a failed dial', async (t) => {
     link.close(1000, 'not needed');
   });
   t.match(reason, { code: 1006, message: /Invalid URL/ });
+});
+
+t.test('the lookup of a host name does not count against the time to connect', async (t) => {
+  const security = { kind: 'plaintext' } as const;
+  const limits = { connectTimeoutMs: 500 };
+  const listener = await new WsNetwork({ security }).listen('127.0.0.1:0', () => ({
+    onFrame: () => undefined,
+    onClose: () => undefined,
+  }));
+  t.teardown(() => listener.close());
+  t.capture(dns, 'lookup', ((_name: string, _options: object, done: (...given: unknown[]) => void) => {
+    setTimeout(done, 2 * limits.connectTimeoutMs, null, [{ address: '127.0.0.1', family: 4 }]);
+  }) as never);
+  const outcome = await new Promise((resolve) => {
+    const address = listener.address.replace('127.0.0.1', 'localhost');
+    const handler = { onOpen: () => resolve('open'), onFrame: () => undefined, onClose: resolve };
+    new WsNetwork({ security, limits }).dial(address, 'raft', handler);
+  });
+  t.equal(outcome, 'open');
 });
 
 t.test('a frame over the limit ends the link, not the process (R93)', async (t) => {
