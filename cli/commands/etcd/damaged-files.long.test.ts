@@ -14,6 +14,7 @@ import { planCluster, startFromFlags, type Flags, type Member } from './test-sup
 const [FIRST = 0, END = isLongRun ? 60 : 4] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
 const SEEDS = Array.from({ length: END - FIRST }, (_, i) => FIRST + i);
+const root = t.testdir();
 const SERVING = /serving clients/;
 
 t.setTimeout(1_500_000);
@@ -21,10 +22,10 @@ t.setTimeout(1_500_000);
 const directoryOf = (flags: Flags) => join(String(flags['data-dir']), 'keelson');
 
 function filesOf(flags: Flags): Map<string, Buffer> {
-  const root = directoryOf(flags);
-  const names = fs.readdirSync(root, { recursive: true, encoding: 'utf8' }).sort();
-  const files = names.filter((name) => fs.statSync(join(root, name)).isFile());
-  return new Map(files.map((name) => [name, fs.readFileSync(join(root, name))]));
+  const at = directoryOf(flags);
+  const names = fs.readdirSync(at, { recursive: true, encoding: 'utf8' }).sort();
+  const files = names.filter((name) => fs.statSync(join(at, name)).isFile());
+  return new Map(files.map((name) => [name, fs.readFileSync(join(at, name))]));
 }
 
 /** Half of the seeds choose one of the two records. Returns what it has done. */
@@ -67,9 +68,9 @@ async function serving(t: Test, flags: Flags): Promise<Member> {
 }
 
 const clientOf = (flags: Flags) =>
-  connectStore({ endpoints: [String(flags['listen-client-urls'])], requestTimeoutMs: 60_000 });
+  connectStore({ endpoints: [new URL(String(flags['listen-client-urls'])).host], requestTimeoutMs: 60_000 });
 
-async function plan(root: string, count: number): Promise<Flags[]> {
+async function plan(count: number): Promise<Flags[]> {
   const planned = await planCluster(root, count);
   return planned.map((flags) => {
     const plain = JSON.parse(JSON.stringify(flags).replaceAll('https', 'http')) as Flags;
@@ -78,7 +79,7 @@ async function plan(root: string, count: number): Promise<Flags[]> {
 }
 
 t.test('in a cluster, the damage stays with its member', async (t) => {
-  const all = await plan(t.testdir(), 3);
+  const all = await plan(3);
   let written = 0;
   const writeAndStop = async (members: readonly Member[]) => {
     {
@@ -115,9 +116,8 @@ t.test('in a cluster, the damage stays with its member', async (t) => {
 });
 
 t.test('verify finds what stops a member whose files are each intact', async (t) => {
-  const root = t.testdir();
-  const [own] = await plan(root, 1);
-  const [other] = await plan(root, 1);
+  const [own] = await plan(1);
+  const [other] = await plan(1);
   const at = (flags: Flags, name: string) => join(directoryOf(flags), name);
   const twin = { ...own, 'data-dir': `${String(own!['data-dir'])}-twin` };
   for (const flags of [own!, other!, twin]) await (await serving(t, flags)).close();
