@@ -5,7 +5,13 @@ import { inspectLog, type Index, type LogReport } from '../../raft';
 import { isStoreError } from '../../store';
 import { openCurrentLayout } from '../../store/legacy';
 import { META_KEYS } from '../../store/mvcc';
-import { Applier, describeOtherLog, hasOtherLog, isLogDeferred, isSoleVoter } from '../../store/replica';
+import {
+  Applier,
+  describeOtherLog,
+  hasOtherLog,
+  isLogDeferred,
+  isSoleVoter,
+} from '../../store/replica';
 import { SnapshotCheck, StateStore } from '../../store/state';
 import type { OfflineMember } from './offline-member';
 import type { OnProgress } from '../file/progress';

@@ -255,7 +255,11 @@ t.test('the lookup of a host name does not count against the time to connect', a
     onClose: () => undefined,
   }));
   t.teardown(() => listener.close());
-  t.capture(dns, 'lookup', ((_name: string, _options: object, done: (...given: unknown[]) => void) => {
+  t.capture(dns, 'lookup', ((
+    _name: string,
+    _options: object,
+    done: (...given: unknown[]) => void,
+  ) => {
     setTimeout(done, 2 * limits.connectTimeoutMs, null, [{ address: '127.0.0.1', family: 4 }]);
   }) as never);
   const outcome = await new Promise((resolve) => {

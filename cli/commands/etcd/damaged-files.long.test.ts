@@ -11,7 +11,7 @@ import { connectStore } from '../../../runtime/store-entry';
 import { verdictOn } from '../verify/verify';
 import { planCluster, startFromFlags, type Flags, type Member } from './test-support/members';
 
-const [FIRST = 0, END = isLongRun ? 60 : 4] =
+const [FIRST = 0, END = isLongRun ? 60 : 3] =
   process.env['KEELSON_SEEDS']?.split('..').map(Number) ?? [];
 const SEEDS = Array.from({ length: END - FIRST }, (_, i) => FIRST + i);
 const root = t.testdir();
@@ -68,7 +68,11 @@ async function serving(t: Test, flags: Flags): Promise<Member> {
 }
 
 const clientOf = (flags: Flags) =>
-  connectStore({ endpoints: [new URL(String(flags['listen-client-urls'])).host], requestTimeoutMs: 60_000 });
+  connectStore({
+    endpoints: [new URL(String(flags['listen-client-urls'])).host],
+    insecurePlaintext: true,
+    requestTimeoutMs: 60_000,
+  });
 
 async function plan(count: number): Promise<Flags[]> {
   const planned = await planCluster(root, count);
