@@ -106,3 +106,11 @@ t.test('a leader behind a tunnel is found among the endpoints', async (t) => {
     t.equal(await currentMembers(client, ['tunnel']), own);
   }
 });
+
+t.test('an API server that may not follow the members asks only its endpoints', async (t) => {
+  const { sim, leader } = await cluster();
+  const process = sim.simulator.process('apiserver');
+  const edges = { network: sim.network.of(process), clock: process.clock };
+  const source = replicaMembers(edges, [leader.address], () => false);
+  t.equal((await sim.simulator.runUntilSettled(source.poll(500))).length, 1);
+});

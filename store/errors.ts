@@ -60,6 +60,12 @@ export function finalError(code: StoreErrorCode, message: string, cause?: unknow
   return new KeelsonError(code, message, { ...STORE_ERRORS[code], retriable: false, cause });
 }
 
+/** @internal An error that follows from `cause`. It is final if that is. */
+export function errorAfter(cause: unknown, code: StoreErrorCode, message: string): StoreError {
+  if (isStoreError(cause) && !cause.retriable) return finalError(code, message, cause);
+  return storeError(code, message, { cause });
+}
+
 /** The error for corrupt state files. `what` names the file or record and the defect. */
 export function damagedState(location: string, what: string, cause?: unknown): StoreError {
   return storeError(

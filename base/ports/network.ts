@@ -28,7 +28,7 @@ export interface LinkHandler {
 export interface CloseReason {
   readonly code: number;
   readonly message: string;
-  /** The dial has failed because the listener's certificate is from an unknown CA. */
+  /** The dial has failed because the listener has an unknown CA, or is of another cluster. */
   readonly isUntrusted?: boolean;
 }
 

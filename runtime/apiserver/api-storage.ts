@@ -10,12 +10,14 @@ import {
   type EtcdServers,
   type StorageOptions,
 } from '../../setup/settings/etcd-servers';
-import type { StoreOptions } from '../../setup/settings/options';
+import type { ServerOptions, StoreOptions } from '../../setup/settings/options';
 import type { CertificateLoader } from '../../setup/pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { openStoreAccess } from '../../setup/connect/store-access';
 import { etcdMembers, replicaMembers } from './store-members';
 import { storeLedger } from '../../apiserver/auth/token-ledger';
+
+type ReplicaOptions = StoreOptions & Pick<ServerOptions, 'followMembers'>;
 
 /** An API server's open connection to its storage. */
 export interface ApiStorage {
@@ -30,7 +32,7 @@ export interface ApiStorage {
 
 /** Opens what the options name. `isBusy` says whether requests wait for the server's thread. */
 export function openApiStorage(
-  options: StorageOptions & StoreOptions,
+  options: StorageOptions & ReplicaOptions,
   context: ServiceContext,
   certificates: CertificateLoader,
   isBusy: () => boolean = () => false,
@@ -48,7 +50,7 @@ export function openApiStorage(
 const REQUEST_TIMEOUT_MS = 4_500;
 
 function replicas(
-  options: StoreOptions,
+  options: ReplicaOptions,
   { clock, random, logger }: ServiceContext,
   certificates: CertificateLoader,
   isBusy: () => boolean,
@@ -62,7 +64,7 @@ function replicas(
     clock,
     random: random.fork('kv-client'),
     endpoints,
-    followsMembers: true,
+    followsMembers: options.followMembers ?? (options.endpoints === undefined ? true : 'ifDirect'),
     waitsForInput: true,
     groupsWrites: true,
     isBusy,
@@ -76,7 +78,7 @@ function replicas(
     readClusterFile(dataPaths(options.dataDir))?.machines !== undefined;
   return {
     kv,
-    members: replicaMembers({ network, clock }, endpoints),
+    members: replicaMembers({ network, clock }, endpoints, () => kv.isFollowing),
     ledger: mayShareKeys ? storeLedger(kv, clock) : undefined,
     close: () => kv.close(),
   };

@@ -10,10 +10,11 @@ type Named = Pick<Member, 'name' | 'address'>;
 
 const MEMBERSHIP_KEPT_MS = 5000;
 
-/** keelson's replicas. Starts from `endpoints`, and follows membership changes. */
+/** keelson's replicas. Starts from `endpoints`, and follows membership changes if it may. */
 export function replicaMembers(
   edges: { readonly network: Network; readonly clock: Clock },
   endpoints: readonly string[],
+  mayFollow: () => boolean = () => true,
 ): MemberSource {
   let known: readonly Named[] = endpoints.map((address) => ({ name: address, address }));
   const everKnown = new Set(endpoints);
@@ -25,7 +26,8 @@ export function replicaMembers(
       askEndpoint(edges, address, timeoutMs);
     const responses = await Promise.all(known.map(({ address }) => ask(address)));
     const reachable = responses.filter((each) => each.reachable);
-    if (reachable.length > 0 && edges.clock.monotonicMs() - listedMs > MEMBERSHIP_KEPT_MS) {
+    const isDue = mayFollow() && edges.clock.monotonicMs() - listedMs > MEMBERSHIP_KEPT_MS;
+    if (reachable.length > 0 && isDue) {
       const lists = reachable.map(({ address }) => askMembers(edges, address, timeoutMs));
       // Without a leader, these may be removed members that list only their former peers.
       if (reachable.every(({ status }) => status.leaderId === undefined)) {

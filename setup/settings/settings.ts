@@ -337,6 +337,10 @@ export const SERVER_SETTINGS = {
     max: 1_000,
     default: 1,
   },
+  followMembers: {
+    kind: 'boolean',
+    help: "dial the store's members directly (default: unless --endpoints names a proxy)",
+  },
   cache: { kind: 'switch', help: 'disable the watch cache', default: true },
 } as const satisfies Settings;
 

@@ -6,8 +6,6 @@ export const CLOSE_STEPS: unique symbol = Symbol('close steps');
 export interface CloseSteps {
   /** Aborts the signals of all leases and locks, and keeps them while their callbacks finish. */
   drain(): Promise<void>;
-  /** Lets a lock's callback that has awaited the close return without an error. */
-  finish(): Promise<void>;
   /** Ends all leases and locks with the failure of their store. */
   abortLeases(failure: StoreError): void;
 }

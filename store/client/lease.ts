@@ -58,8 +58,8 @@ export class RenewedLease implements Lease {
   #lostAtMs = Infinity;
   /** Takes the place of `#lostAtMs` once the lease is lost. */
   #lastedUntilMs: number | undefined;
-  /** If the renewals have stopped by the holder's own act, until when that is no loss. */
-  #excusedUntilMs = -Infinity;
+  /** The renewals have stopped because the holder has revoked the lease, which is no loss. */
+  #isReleased = false;
   #cancelDeadline: Cancel | undefined;
   #revoking: Promise<void> | undefined;
 
@@ -104,12 +104,6 @@ export class RenewedLease implements Lease {
     this.#controller.abort(reason);
   }
 
-  /** Like `abort`, for a lease that is left to expire. */
-  leave(reason: unknown): void {
-    if (!this.kept.aborted) this.#excusedUntilMs = this.#lostAtMs;
-    this.abort(reason);
-  }
-
   /** Like `abort`, and the client no longer revokes the lease when it is disposed of. */
   lose(reason: unknown): void {
     if (this.kept.aborted) return;
@@ -123,7 +117,7 @@ export class RenewedLease implements Lease {
   /** Throws if the lease may have ended, unless its holder has revoked it in time. */
   throwIfLost(): void {
     this.#checkDeadline();
-    if (this.#host.clock.monotonicMs() >= this.#excusedUntilMs) this.kept.throwIfAborted();
+    if (!this.#isReleased) this.kept.throwIfAborted();
   }
 
   /**
@@ -141,7 +135,7 @@ export class RenewedLease implements Lease {
   revoke(): Promise<void> {
     this.#checkDeadline();
     const preparing = this.kept.aborted ? undefined : this.beforeRevoke?.();
-    if (!this.kept.aborted) this.#excusedUntilMs = Infinity;
+    if (!this.kept.aborted) this.#isReleased = true;
     this.abort(finalError('STORE_STOPPED', `Lease ${this.leaseId} was released`));
     // One promise for all callers, so that a disposal handles a revocation that nothing awaits.
     this.#revoking ??= prepareRejection(this.#revoke(preparing), () => this.#host.clock);

@@ -28,7 +28,6 @@ export class Leases {
   /** By the id of their lease. */
   readonly #running = new Map<string, Section>();
   #closedBy: StoreError | undefined;
-  #isJustClosed = false;
 
   constructor(kv: LeaseStore, clock: Clock) {
     this.#kv = kv;
@@ -57,11 +56,12 @@ export class Leases {
     lease.beforeRevoke = () => section.inspect();
     try {
       const result = await work();
-      if (!this.#isOwnAct(section)) lease.throwIfLost();
+      const isOwnAct = section.isGivenUp && isGone(lease.kept.reason);
+      if (!isOwnAct) lease.throwIfLost();
       await section.throwIfDeleted();
       return result;
     } catch (error) {
-      throw lease.failureOfLock(error);
+      throw this.#closedBy === undefined ? lease.failureOfLock(error) : error;
     } finally {
       lease.beforeRevoke = undefined;
       this.#running.delete(lease.leaseId);
@@ -102,18 +102,6 @@ export class Leases {
     return this.ending(revoked, [leaseId], () => wasHeld);
   }
 
-  /**
-   * The last step of a close. Nothing else runs between its two callbacks, so a lock's callback
-   * that returns between them has awaited the close.
-   */
-  async finishClose(): Promise<void> {
-    if (this.#running.size === 0) return;
-    const begun = delay(this.#clock, 0);
-    this.#clock.after(0, () => (this.#isJustClosed = false));
-    await begun;
-    this.#isJustClosed = true;
-  }
-
   /** Aborts all signals, renews on while it waits for the callbacks of `hold`, and then closes. */
   async drain(reason: StoreError): Promise<void> {
     this.#closedBy ??= reason;
@@ -134,22 +122,9 @@ export class Leases {
     for (const lease of this.#open) lease.abort(reason);
   }
 
-  /** Like `close`, for leases that are not revoked afterwards, and so last until their deadline. */
-  leave(reason: StoreError): void {
-    this.#closedBy ??= reason;
-    for (const lease of this.#open) lease.leave(reason);
-  }
-
   /** Revokes all leases, as far as the store is available. */
   async revokeAll(): Promise<void> {
     await Promise.all([...this.#open].map((lease) => lease[Symbol.asyncDispose]()));
-  }
-
-  /** Whether a lock was ended by its holder, and so is not lost. */
-  #isOwnAct({ lease, isGivenUp }: Section): boolean {
-    const reason: unknown = lease.kept.reason;
-    if (this.#isJustClosed && reason === this.#closedBy) return true;
-    return isGivenUp && isGone(reason);
   }
 
   async #start(ttlSeconds: number, tracker: LockTracker | undefined): Promise<RenewedLease> {

@@ -299,7 +299,8 @@ t.test('disposal waits 5 s for a callback, whose call then reports the loss', as
   const reading = store.withLock('reading', () => whenEnded(store.watch('idle')));
   const ended = t.rejects(reading, { code: 'STORE_STOPPED' }, 'one that the close interrupts');
   await simulator.runFor(500);
-  await t.resolves(run(store.withLock('job', () => store[Symbol.asyncDispose]())), 'its own act');
+  const closing = store.withLock('job', () => store[Symbol.asyncDispose]());
+  await t.rejects(run(closing), { code: 'STORE_STOPPED' }, 'one that awaits the close');
   t.equal(Math.floor((simulator.nowMs - startMs) / 1_000), 5);
   await run(Promise.all([lost, ended]));
 });
@@ -327,13 +328,23 @@ t.test('withLock rejects if another client ends its lock, but not if it does so'
   }
 });
 
-t.test('after a plain close, withLock rejects only once its lock may have expired', async (t) => {
-  const { store, clock, run } = await startStalling('left');
-  const closing = store.withLock('outer', async () => {
-    await t.resolves(store.withLock('inner', () => store.close()));
-    clock.stall(15_000);
+t.test('after a plain close, withLock rejects unless it has released its lock', async (t) => {
+  const { connect, run } = await startReplicas('left');
+  const { store, kv } = connect();
+  const closed = { code: 'STORE_STOPPED', retriable: false };
+  const released = store.withLock('released', async (lock) => {
+    await lock.release();
+    const checking = store.withLock('checking', async () => {
+      const held = Promise.withResolvers<void>();
+      const inner = store.withLock('inner', ({ signal }) => (held.resolve(), whenAborted(signal)));
+      await held.promise;
+      const get = kv.get.bind(kv);
+      kv.get = (...given) => (store.close(), get(...given));
+      void t.rejects(inner, closed, 'closed under the callback');
+    });
+    await t.rejects(checking, { ...closed, message: /did not confirm/ }, 'closed after it');
   });
-  await t.rejects(run(closing), { code: 'STORE_STOPPED' });
+  await t.resolves(run(released));
 });
 
 const SEEDS = isLongRun ? 30 : 1;

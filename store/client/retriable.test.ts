@@ -1,6 +1,9 @@
 /** `retriable` where it depends on more than the code. */
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
+import { whenAborted } from '../../base/async/abortable';
+import { finalError } from '../errors';
+import { fromWireFailure } from '../wire/wire-failure';
 import { startReplicas } from './test-support';
 
 t.test('a lost lock ends every call with its signal, but may be asked for again', async (t) => {
@@ -78,4 +81,39 @@ t.test('a disposal handles the failure of a revocation that nothing awaits', asy
   void lease.revoke();
   await t.resolves(run(lease[Symbol.asyncDispose]()));
   await setImmediate();
+});
+
+t.test('a lost lock is not retriable once its client is closed', async (t) => {
+  const { connect, run } = await startReplicas('lost and closed');
+  const { store, isolate } = connect();
+  const work = async ({ signal }: { signal: AbortSignal }) => {
+    isolate();
+    await whenAborted(signal);
+    store.close();
+  };
+  const holding = store.withLock('job', work, { ttlSeconds: 5 });
+  await t.rejects(run(holding), { code: 'STORE_TIMEOUT', retriable: false });
+});
+
+t.test('a write that is aborted in flight is final if the reason is', async (t) => {
+  const { connect, run } = await startReplicas('aborted');
+  const { store } = connect();
+  await run(store.put('key', '1'));
+  for (const [reason, retriable] of [
+    [new Error('late'), true],
+    [finalError('STORE_STOPPED', 'closed'), false],
+  ] as const) {
+    const controller = new AbortController();
+    const writing = store.put('key', '2', { signal: controller.signal });
+    const failure = t.rejects(writing, { code: 'STORE_TIMEOUT', outcome: 'unknown', retriable });
+    await setImmediate();
+    controller.abort(reason);
+    await run(failure);
+  }
+});
+
+t.test('a code of a later release promises no retry', (t) => {
+  const error = fromWireFailure({ code: 'STORE_LATER', message: '', details: {} });
+  t.match(error, { outcome: 'unknown', retriable: false });
+  t.end();
 });

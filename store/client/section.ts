@@ -7,7 +7,7 @@
 /// <reference lib="es2024.promise" preserve="true" />
 import { hasCode } from '../../base/error';
 import { delay, type Clock } from '../../base/ports/clock';
-import { isStoreError, storeError, type StoreError } from '../errors';
+import { errorAfter, isStoreError, storeError, type StoreError } from '../errors';
 import { RETRY_DELAY_MS } from './retry';
 
 /** As long as a request waits by default. */
@@ -88,7 +88,7 @@ export class Section {
       if (!isStoreError(cause)) throw cause;
       const { kept } = this.lease;
       if (hasCode(kept.reason, 'STORE_KEY_NOT_FOUND')) return kept.reason;
-      return storeError(cause.code, `${UNCONFIRMED}: ${cause.message}`, { cause });
+      return errorAfter(cause, cause.code, `${UNCONFIRMED}: ${cause.message}`);
     }
   }
 

@@ -334,7 +334,7 @@ export class StoreClient extends MemberCalls implements KvClient {
   /** Ends all requests, watches and renewals at once. Leases and locks expire by their TTL. */
   close(): void {
     this.#closing.abort();
-    this.#host.leases.leave(closedError());
+    this.#host.leases.close(closedError());
     this.#kv.close();
   }
 
@@ -346,7 +346,6 @@ export class StoreClient extends MemberCalls implements KvClient {
     } finally {
       this.#kv.close();
     }
-    await this.#host.leases.finishClose();
   }
 
   /** @internal The steps of an orderly close, for a client that owns its store. */
@@ -354,7 +353,6 @@ export class StoreClient extends MemberCalls implements KvClient {
     const { leases } = this.#host;
     return {
       drain: () => this.#drain(),
-      finish: () => leases.finishClose(),
       abortLeases: (failure) => leases.close(failure),
     };
   }

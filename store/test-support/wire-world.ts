@@ -6,7 +6,13 @@ import { SimNetwork, Simulator, type SimProcess } from '../../base/test-support/
 import type { ClientMemory } from '../client-memory';
 import { MemoryEngine } from '../engine';
 import { openLocalStore, type LocalStore } from '../replica';
-import { createKvClient, KvServer, type AbortableKvClient, type ServedStore } from '../wire';
+import {
+  createKvClient,
+  KvServer,
+  type AbortableKvClient,
+  type KvClientOptions,
+  type ServedStore,
+} from '../wire';
 
 /** Servers with one store behind all of them, as replicas would have; and a client. */
 export class World {
@@ -62,7 +68,11 @@ export class World {
   }
 
   /** A client of these replicas, the first one first. */
-  client(names: readonly string[], network?: (own: Network) => Network): AbortableKvClient {
+  client(
+    names: readonly string[],
+    network?: (own: Network) => Network,
+    options: Partial<KvClientOptions> = {},
+  ): AbortableKvClient {
     const process = this.simulator.process(`client${++this.#clients}`);
     const own = this.network.of(process);
     return createKvClient({
@@ -71,6 +81,7 @@ export class World {
       // Always starts with the first endpoint, whatever the seed.
       random: zeroRandom,
       endpoints: names.map((name) => `${name}:1`),
+      ...options,
     });
   }
 }

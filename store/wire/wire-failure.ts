@@ -1,6 +1,7 @@
 /** Failures across the wire: code, message and details arrive as they left. */
 import {
   STORE_ERRORS,
+  finalError,
   isStoreError,
   storeError,
   type StoreError,
@@ -22,7 +23,7 @@ export function toWireFailure(error: StoreError): WireFailure {
 export function fromWireFailure({ code, message, details }: WireFailure): StoreError {
   if (!isStoreErrorCode(code)) {
     // A newer replica: what its code means for a write is not known here, so nothing is promised.
-    return storeError(
+    return finalError(
       'STORE_CONNECTION_LOST',
       `Unknown error code ${code} from the replica: ${message}`,
     );

@@ -24,6 +24,11 @@ export interface ConnectStoreOptions {
   readonly dataDir?: string;
   /** Each is `host:port`. */
   readonly endpoints?: readonly string[];
+  /**
+   * Whether to dial the addresses that the members advertise, and so follow changes of membership.
+   * Default: yes, unless an endpoint is a proxy, a load balancer or a name that no member advertises.
+   */
+  readonly followMembers?: boolean;
   /** The path of the CA certificate that verifies the replicas. */
   readonly ca?: string;
   /** The path of the client's certificate. */
@@ -51,6 +56,7 @@ const OPTION_RULES: Record<keyof ConnectStoreOptions, Rule> = {
     expected: 'a non-empty array of "host:port"',
     accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(isAddress),
   },
+  followMembers: BOOLEAN,
   ca: STRING,
   cert: STRING,
   key: STRING,
@@ -65,8 +71,8 @@ const OPTION_RULES: Record<keyof ConnectStoreOptions, Rule> = {
 };
 
 /**
- * A client of a cluster's replicas. It connects at its first request, fails over, and follows
- * membership changes. Close it when done, or declare it with `await using`.
+ * A client of a cluster's replicas. It connects at its first request, and fails over. Close it
+ * when done, or declare it with `await using`.
  */
 export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
   const options = readOptions(given);
@@ -78,7 +84,8 @@ export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
     endpoints,
     clock,
     random: systemRandom().random,
-    followsMembers: true,
+    followsMembers: options.followMembers ?? (options.dataDir === undefined ? 'ifDirect' : true),
+    givesUpIfReplaced: true,
     ...(requestTimeoutMs !== undefined && { requestTimeoutMs }),
   });
   return new StoreClient(kv, new ElapsedClock(), { logger: libraryLogger('keelson/store', clock) });

@@ -125,7 +125,6 @@ export class OpenedStore extends StoreClient {
     revoked.abort();
     this.#ending.resolve(undefined);
     await Promise.allSettled([this.ended]);
-    await this[CLOSE_STEPS].finish();
   }
 }
 

@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { nullLogger, type Logger } from '../../../base/ports/logger';
 import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
-import { finalError, storeError, type StoreError } from '../../errors';
+import { storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { MemberList } from '../../membership';
 import type { Session } from '../../write-id';
@@ -15,6 +15,7 @@ import { fromWireFailure } from '../wire-failure';
 import type { ClientConnection, MemberTurn } from './client-connection';
 import { ClientRequests } from './client-requests';
 import { ReplicaSelector } from './replica-selector';
+import { replacedError } from './request-errors';
 import { WatchTable } from './client-watch-table';
 import { RollbackCheck } from './rollback-check';
 import { RunningTime } from './running-time';
@@ -43,6 +44,11 @@ export interface ChannelOptions {
   readonly requestTimeoutMs?: number | undefined;
   /** For a server: requests caused by different sockets share a frame. Needs real timers. */
   readonly waitsForInput?: boolean;
+  /**
+   * A request that finds another cluster or CA at the endpoints is not retriable. A server leaves
+   * this off, since it reloads its certificates.
+   */
+  readonly givesUpIfReplaced?: boolean;
 }
 
 /** The callbacks from a channel to its client. */
@@ -111,6 +117,7 @@ export class ClientChannel {
         onOpened: () => this.requests.sendWaiting(),
       }),
       watches: this.watches,
+      isReplaced: () => options.givesUpIfReplaced === true && this.selector.isReplaced,
       leave: (connection, reason) => this.selector.leave(connection, reason),
       settle: (connection) => this.selector.settle(connection),
       expire: (nowMs) => this.watches.expire(nowMs),
@@ -153,11 +160,7 @@ export class ClientChannel {
           this.requests.rejectWaiting(error);
           this.watches.fail(error);
         },
-        onReplaced: (reason) => {
-          const advice = 'If it was restored, create a new client, and list again';
-          const message = `Watch failed: another cluster has replaced the store (${reason}). ${advice}`;
-          this.watches.fail(finalError('STORE_UNREACHABLE', message));
-        },
+        onReplaced: (reason) => this.watches.fail(replacedError('Watch', reason)),
         onPing: () => this.#stalls.start(),
         isWaiting: () => this.requests.isWaiting || this.watches.size > 0,
         isUsing: (connection) => this.requests.isUsing(connection),

@@ -15,6 +15,7 @@ import { isReplicaUnusable, PendingRequest, type RequestKind } from './pending-r
 import {
   closedError,
   neverSentError,
+  replacedError,
   timeoutError,
   whyLeft,
   withLostQuorum,
@@ -54,6 +55,8 @@ export interface RequestsHost {
   settle(connection: ClientConnection): void;
   /** Why there is no connection. */
   reason(): string;
+  /** Whether no retry can succeed, because another cluster is at the endpoints. */
+  isReplaced(): boolean;
   /** Expires the other waits that have a deadline. Returns whether any remain. */
   expire(nowMs: number): boolean;
 }
@@ -326,7 +329,8 @@ export class ClientRequests {
     for (const pending of this.#waiting) {
       if (pending.deadlineMs > nowMs) continue;
       this.#waiting.delete(pending);
-      pending.giveUp(pending.lastError ?? this.#neverSent(pending.start.body));
+      const lastError = this.#host.isReplaced() ? undefined : pending.lastError;
+      pending.giveUp(lastError ?? this.#neverSent(pending.start.body));
     }
     for (const [id, pending] of this.#sent) {
       pending.prolongIfArriving(nowMs + this.#host.timeoutMs);
@@ -358,7 +362,9 @@ export class ClientRequests {
   }
 
   #neverSent(body: ClientBody): StoreError {
-    return neverSentError(body, this.#host.current(), this.#host.reason());
+    const reason = this.#host.reason();
+    if (this.#host.isReplaced()) return replacedError(`Store request ${body.kind}`, reason);
+    return neverSentError(body, this.#host.current(), reason);
   }
 
   #abort(pending: PendingRequest, reason: unknown): void {

@@ -1,4 +1,5 @@
 /** Asks one endpoint about itself or its cluster, on a connection of its own. */
+import { onAbort } from '../../../base/async/abortable';
 import type { Clock } from '../../../base/ports/clock';
 import type { Network } from '../../../base/ports/network';
 import type { MemberStatus } from '../../member-status';
@@ -71,16 +72,18 @@ interface AskEdges {
   readonly clock: Clock;
   /** For an advertised address, which may lead elsewhere: only this cluster is asked. */
   readonly expectedClusterId?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 function ask(
-  { network, clock, expectedClusterId }: AskEdges,
+  { network, clock, expectedClusterId, signal }: AskEdges,
   address: string,
   question: ClientBody,
   timeoutMs: number,
 ): Promise<Readonly<{ body: ServerBody | undefined; reason: string; clusterId: string }>> {
   return new Promise((resolve) => {
     let answer: ServerBody | undefined;
+    let stopListening = (): void => undefined;
     const connection = new ClientConnection(network, address, {
       expectedClusterId,
       onReady: (ready) => void ready.write(1, question),
@@ -94,11 +97,13 @@ function ask(
       beforeFlush: () => undefined,
       onGone: ({ clusterId }, reason) => {
         cancel();
+        stopListening();
         resolve({ body: answer, reason, clusterId });
       },
     });
     const cancel = timeOut(clock, timeoutMs, () =>
       connection.close(`no response within ${timeoutMs} ms`),
     );
+    stopListening = onAbort(signal, () => connection.close('aborted'));
   });
 }

@@ -1,9 +1,12 @@
-/** A watch ends once its endpoints belong to another cluster, and only then. */
+/** A watch ends, and a request is final, once its endpoints belong to another cluster. */
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
+import type { Network } from '../../../base/ports/network';
 import { World } from '../../test-support/wire-world';
 import { FOREIGN_PATIENCE_MS } from './foreign-endpoints';
+import { withLogin } from './with-login';
 
 const OTHER = { clusterId: '00000000000000c2' };
 
@@ -59,3 +62,51 @@ for (const [what, identity, outageMs] of [
     t.strictSame(seen, { events: 1 });
   });
 }
+
+for (const [how, network] of [
+  ['without a login', undefined],
+  ['with a password', (own: Network) => withLogin(own, { user: 'eve', password: 'secret' })],
+] as const) {
+  t.test(`a request ${how} is retriable unless another cluster responds`, async (t) => {
+    const world = new World('retriable');
+    const { kv } = await world.store();
+    const serve = (identity = {}) => world.serve('a', kv, identity);
+    const client = world.client(['a'], network, { givesUpIfReplaced: true });
+    const server = world.client(['a'], network);
+    const put = () => world.run(client.optimisticPut(utf8('/k'), utf8('v'), 0 as never));
+    const first = await serve();
+    await put();
+    await world.run(server.currentRevision());
+    const inDoubt = client.optimisticDelete(utf8('/k'), 0 as never);
+    await setImmediate();
+    first.process.kill();
+
+    const stranger = await serve(OTHER);
+    await t.rejects(world.run(inDoubt), { code: 'STORE_TIMEOUT', outcome: 'unknown', retriable: false });
+    const final = { code: 'STORE_UNREACHABLE', retriable: false, message: /create a new client/ };
+    await t.rejects(put(), { ...final, outcome: 'none' });
+    await t.rejects(world.run(client.currentRevision()), final);
+    await t.rejects(world.run(server.currentRevision()), { code: 'STORE_UNREACHABLE', retriable: true });
+
+    stranger.process.kill();
+    await t.rejects(put(), { code: 'STORE_UNREACHABLE', retriable: true }, 'an outage');
+    await serve();
+    await t.resolves(put());
+  });
+}
+
+t.test('a request is retriable again once its own cluster has responded', async (t) => {
+  const world = new World('back');
+  const { kv } = await world.store();
+  const options = { givesUpIfReplaced: true, expectedClusterId: '00000000000000c1' };
+  const client = world.client(['a', 'b'], undefined, { ...options, requestTimeoutMs: 2_000 });
+  const read = () => world.run(client.currentRevision());
+  await world.serve('a', kv, OTHER);
+  await t.rejects(read(), { code: 'STORE_UNREACHABLE', retriable: true }, 'b may come back');
+  await world.simulator.runFor(FOREIGN_PATIENCE_MS);
+  await t.rejects(read(), { code: 'STORE_UNREACHABLE', retriable: false });
+  const { process } = await world.serve('b', kv);
+  await read();
+  process.kill();
+  await t.rejects(read(), { code: 'STORE_UNREACHABLE', retriable: true });
+});

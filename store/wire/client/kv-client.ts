@@ -28,18 +28,13 @@ import type {
   WatchOptions,
 } from '../../kv';
 import type { MemberStatus, TransferResult } from '../../member-status';
-import {
-  clientAddressOf,
-  type MemberAddress,
-  type Membership,
-  type MemberList,
-} from '../../membership';
+import type { MemberAddress, Membership, MemberList } from '../../membership';
 import { isReadOnly } from '../../mvcc';
 import { ClientChannel, type ChannelOptions } from './client-channel';
-import type { ClientConnection } from './client-connection';
 import type { MemberTurn } from './client-connection';
 import { askEndpoint, askMembers, type EndpointStatus } from './endpoint-status';
 import { LeaderAffinity } from './leader-affinity';
+import { MemberFollowing } from './member-following';
 import { WireLeases } from '../lease-calls';
 import type { ClientBody, ServerBody, TurnKeys, WireRead } from '../messages';
 import { WriteGroups } from './write-groups';
@@ -49,9 +44,9 @@ export interface KvClientOptions extends ChannelOptions {
   /**
    * Fetches the member list from each replica that it connects to, receives its updates, and uses
    * it as the endpoints. A long-lived client then survives the replacement of its first members.
-   * Default false.
+   * With `ifDirect`, it does so only if its endpoints are members' own addresses. Default false.
    */
-  readonly followsMembers?: boolean;
+  readonly followsMembers?: boolean | 'ifDirect';
   /** Moves to the leader under sustained writes. Default false. */
   readonly prefersLeader?: boolean;
   /** Holds a steady stream of writes for a few milliseconds, to share commits. Default false. */
@@ -89,11 +84,15 @@ export interface AbortableKvClient extends KvClient {
   txnInTurn(txn: Txn, turnId: number): Promise<TxnResult | undefined>;
   /** @internal `memberListAt` for an advertised address: another cluster is not asked. */
   ownMemberListAt(address: string): Promise<MemberList | undefined>;
+  /** @internal Whether it dials the addresses that the members advertise. */
+  readonly isFollowing: boolean;
   /** With a `failure`, all requests and watches throw that, now and later. */
   close(failure?: StoreError): void;
 }
 
 const STATUS_TIMEOUT_MS = 2_000;
+/** How long an endpoint that no member advertises has to show that it is a proxy. */
+const PROXY_TIMEOUT_MS = 5_000;
 
 /** Makes a client; it connects at its first request and stays connected. */
 export function createKvClient(options: KvClientOptions): AbortableKvClient {
@@ -105,6 +104,8 @@ class WireClient implements AbortableKvClient {
   readonly #options: KvClientOptions;
   readonly #channel: ClientChannel;
   readonly #affinity: LeaderAffinity;
+  readonly #following: MemberFollowing;
+  readonly #closing: AbortController;
   readonly #groups: WriteGroups | undefined;
   readonly #leases = new WireLeases((...asked) => this.#ask(...asked), false);
   readonly atLeader = new WireLeases((...asked) => this.#ask(...asked), true);
@@ -117,16 +118,28 @@ class WireClient implements AbortableKvClient {
     if (parent !== undefined) {
       this.#channel = parent.#channel;
       this.#affinity = parent.#affinity;
+      this.#following = parent.#following;
+      this.#closing = parent.#closing;
       this.#groups = parent.#groups;
       return;
     }
     this.#channel = new ClientChannel(options, {
       onCurrent: () => this.#learnMembers(),
-      onMembers: (list, connection) => this.#follow(list, connection),
+      onMembers: (list, connection) => this.#following.see(list, connection),
+    });
+    this.#closing = new AbortController();
+    this.#following = new MemberFollowing(options.followsMembers ?? false, {
+      endpoints: options.endpoints,
+      askMembers: (address) => this.#ownMembersAt(address, PROXY_TIMEOUT_MS, this.#closing.signal),
+      setMembers: (addresses, by) => this.#channel.selector.setMembers(addresses, by),
     });
     this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.selector);
     const { clock, groupsWrites, isBusy = () => false } = options;
     this.#groups = groupsWrites === true ? new WriteGroups(clock, isBusy) : undefined;
+  }
+
+  get isFollowing(): boolean {
+    return this.#following.isFollowing;
   }
 
   withSignal(signal: AbortSignal | undefined): AbortableKvClient {
@@ -254,8 +267,7 @@ class WireClient implements AbortableKvClient {
   }
 
   ownMemberListAt(address: string): Promise<MemberList | undefined> {
-    const { expectedClusterId } = this.#channel.selector;
-    return askMembers({ ...this.#options, expectedClusterId }, address, STATUS_TIMEOUT_MS);
+    return this.#ownMembersAt(address, STATUS_TIMEOUT_MS);
   }
 
   memberAdd({ memberId, name, address }: MemberAddress): Promise<MemberList> {
@@ -289,7 +301,13 @@ class WireClient implements AbortableKvClient {
   }
 
   close(failure?: StoreError): void {
+    this.#closing.abort();
     this.#channel.close(failure);
+  }
+
+  #ownMembersAt(address: string, timeoutMs: number, signal?: AbortSignal) {
+    const { expectedClusterId } = this.#channel.selector;
+    return askMembers({ ...this.#options, expectedClusterId, signal }, address, timeoutMs);
   }
 
   /** Membership changes are idempotent, so they are retried like reads. */
@@ -299,21 +317,14 @@ class WireClient implements AbortableKvClient {
 
   /** Fetches the member list. The configured endpoints then serve only as a fallback. */
   #learnMembers(): void {
-    if (this.#options.followsMembers !== true || this.#isLearning) return;
+    if (!this.#following.needsList || this.#isLearning) return;
     this.#isLearning = true;
-    // `#follow` handles the response, as it does unprompted updates.
+    // `#following` gets the response, as it does unprompted updates.
     const asked = this.memberList().catch((error: unknown) => {
       // The next connection tries again.
       if (!isStoreError(error)) throw error;
     });
     void asked.finally(() => (this.#isLearning = false));
-  }
-
-  #follow({ members }: MemberList, connection: ClientConnection): void {
-    if (this.#options.followsMembers !== true) return;
-    const voters = members.filter(({ role }) => role === 'voter').map(clientAddressOf);
-    const addresses = voters.filter((address) => address !== '');
-    this.#channel.selector.setMembers(addresses, connection);
   }
 
   #read({ revision = 0 as Revision, serializable = false }: ReadOptions): WireRead {

@@ -6,7 +6,7 @@
 import { onAbort } from '../../../base/async/abortable';
 import type { Ticket } from '../../../base/async/admission/admission';
 import type { Clock } from '../../../base/ports/clock';
-import { finalError, storeError, type StoreError, type StoreErrorCode } from '../../errors';
+import { errorAfter, finalError, type StoreError, type StoreErrorCode } from '../../errors';
 import type { WriteAttempt } from '../../write-id';
 import type { ClientBody, ServerBody } from '../messages';
 import type { ClientConnection } from './client-connection';
@@ -203,7 +203,7 @@ export class PendingRequest {
   /** Ends it without a result. `error` says why, and keeps its outcome unless it is in doubt. */
   giveUp(error: StoreError): void {
     const doubt = this.#doubtAfter(error);
-    this.#end(doubt === undefined ? error : storeError('STORE_TIMEOUT', doubt, { cause: error }));
+    this.#end(doubt === undefined ? error : errorAfter(error, 'STORE_TIMEOUT', doubt));
   }
 
   /** Like {@link giveUp}, when its client ends for good. */
@@ -219,9 +219,7 @@ export class PendingRequest {
     const isUnknown = MEMBER_CHANGES.has(this.start.body.kind)
       ? this.#mayHaveArrived
       : this.#isInDoubt;
-    this.#end(
-      isUnknown ? storeError('STORE_TIMEOUT', message, { cause: reason }) : (reason as Error),
-    );
+    this.#end(isUnknown ? errorAfter(reason, 'STORE_TIMEOUT', message) : (reason as Error));
   }
 
   /** The message for a write in doubt, unless `error` already leaves the outcome unknown. */

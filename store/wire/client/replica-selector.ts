@@ -116,6 +116,11 @@ export class ReplicaSelector implements ClientConnectionOwner {
     return this.#clusterId;
   }
 
+  /** Whether another cluster is at the endpoints. */
+  get isReplaced(): boolean {
+    return this.#foreign.isReplaced;
+  }
+
   /** Why there is no connection, endpoint by endpoint, for messages. */
   get reason(): string {
     const reasons = [...this.#reasons].map(([address, reason]) => `${address}: ${reason}`);
@@ -260,14 +265,12 @@ export class ReplicaSelector implements ClientConnectionOwner {
     // An old member that still runs has no leader, and so no more events.
     if (this.#current?.hasLeader === true) return;
     const endpoints = [...this.#endpoints.all, ...this.#options.endpoints];
-    if (!this.#foreign.noteFailure(address, isForeign, endpoints)) return;
-    // Later watches wait again, since the cluster may be back by then.
-    this.#foreign.reset();
-    this.#owner.onReplaced(this.reason);
+    if (this.#foreign.noteFailure(address, isForeign, endpoints))
+      this.#owner.onReplaced(this.reason);
   }
 
   #trustMembersOf(connection: ClientConnection): void {
-    this.#foreign.reset();
+    this.#foreign.noteOwn(true);
     this.#endpoints.trustMembersOf(connection);
   }
 
@@ -333,7 +336,7 @@ export class ReplicaSelector implements ClientConnectionOwner {
   #switchTo(connection: ClientConnection): void {
     this.#reasons.clear();
     this.#incompatible.clear();
-    this.#foreign.reset();
+    this.#foreign.noteOwn(connection.hasLeader);
     const before = this.#current;
     this.#current = connection;
     if (before !== undefined) this.#draining.add(before);

@@ -35,6 +35,13 @@ export function neverSentError(
   return storeError(code, `${failed}: ${cause}`);
 }
 
+/** For a watch or a request whose endpoints belong to another cluster. */
+export function replacedError(subject: string, reason: string): StoreError {
+  const advice = 'If it was restored, create a new client, and list again';
+  const message = `${subject} failed: another cluster has replaced the store (${reason}). ${advice}`;
+  return finalError('STORE_UNREACHABLE', message);
+}
+
 /** Adds the cause to a replica's own failure, if that follows from its having no leader. */
 export function withLostQuorum(error: StoreError, connection: ClientConnection): StoreError {
   const { code, message, details } = error;

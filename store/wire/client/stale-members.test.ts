@@ -4,9 +4,11 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { nullLogger } from '../../../base/ports/logger';
 import { retryUntilAborted } from '../../client/retry';
 import type { Revision } from '../../kv';
+import type { MemberInfo } from '../../membership';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
 import { World } from '../../test-support/wire-world';
 import { createKvClient, type KvClient } from './kv-client';
+import { MemberFollowing } from './member-following';
 import { ReplicaSelector } from './replica-selector';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
@@ -229,4 +231,84 @@ t.test('the list of a replica that a client has left replaces no endpoint', asyn
   await simulator.runFor(2_000);
   t.equal(selector.current?.address, 'b:1');
   selector.close();
+});
+
+/** What a client has dialled besides `endpoints`, once none of these responds. */
+async function dialledBeyond(
+  seed: string,
+  endpoints: readonly string[],
+  followsMembers: boolean | 'ifDirect' = 'ifDirect',
+) {
+  const { sim, run, r1, r2 } = await founded(seed);
+  const process = sim.simulator.process('client');
+  const network = sim.network.of(process);
+  const named: Record<string, string> = { r1: r1.address, r2: r2.address };
+  const routes: Record<string, string> = { 'proxy:1': r2.address };
+  const given = endpoints.map((each) => named[each] ?? each);
+  const beyond = new Set<string>();
+  const kv = createKvClient({
+    network: {
+      ...network,
+      dial: (address, ...rest) => {
+        if (!given.includes(address)) beyond.add(address);
+        return network.dial(routes[address] ?? address, ...rest);
+      },
+    },
+    clock: process.clock,
+    random: sim.simulator.random.fork('client'),
+    endpoints: given,
+    followsMembers,
+  });
+  await run(put(kv, 'a'));
+  await sim.simulator.runFor(6_000);
+  sim.network.partition([process.name], [r1.name, r2.name]);
+  const isServed = await run(put(kv, 'b')).then(Boolean, () => false);
+  return { isServed, hasDialled: beyond.size > 0 };
+}
+
+t.test('a client dials the members only if it was given no proxy', async (t) => {
+  for (const [endpoints, choice, follows] of [
+    [['r1'], 'ifDirect', true],
+    [['r1', 'removed:1'], 'ifDirect', true],
+    [['proxy:1'], 'ifDirect', false],
+    [['proxy:1', 'removed:1'], 'ifDirect', false],
+    [['r1', 'proxy:1'], 'ifDirect', false],
+    [['proxy:1', 'r1'], 'ifDirect', false],
+    [['proxy:1'], true, true],
+    [['r1'], false, false],
+  ] as const) {
+    const expected = { isServed: follows, hasDialled: follows };
+    const name = `${endpoints.join()}, ${choice}`;
+    t.strictSame(await dialledBeyond('proxy', endpoints, choice), expected, name);
+  }
+});
+
+t.test('an endpoint is direct if a member advertises it, in any spelling of loopback', (t) => {
+  const follows = (given: readonly string[], ...lists: Partial<MemberInfo>[][]) => {
+    const host = { endpoints: given, askMembers: () => t.fail('asked') as never };
+    const following = new MemberFollowing('ifDirect', { ...host, setMembers: () => undefined });
+    for (const members of lists) {
+      const list = { memberId: 'm', members: members.map((each) => ({ memberId: 'm', ...each })) };
+      following.see(list as never, { address: given[0] } as never);
+    }
+    return following.isFollowing;
+  };
+  for (const [given, address, isDirect] of [
+    ['localhost:1', '127.0.0.1:1', true],
+    ['localhost:1', '[::1]:1', true],
+    ['127.0.0.1:1', 'localhost:1', true],
+    ['DB.example:1', 'db.Example:1', true],
+    ['localhost:2', '127.0.0.1:1', false],
+    ['127.0.0.2:1', '127.0.0.1:1', false],
+    ['[::1]:1', '127.0.0.1:1', false],
+    ['localhost:1', '10.0.0.1:1', false],
+  ] as const) {
+    t.equal(follows([given], [{ address }]), isDirect, `${given} for ${address}`);
+  }
+  const etcd = { address: 'a:2380', clientUrls: ['unix://a', 'https://a:2379', 'http://b:2379'] };
+  t.ok(follows(['b:2379'], [etcd]), 'any client URL');
+  t.ok(follows(['a:2379'], [{ ...etcd, clientUrls: [] }], [etcd]), 'one that is announced later');
+  t.ok(follows(['a:1'], [{ address: 'a:1' }], [{ address: 'b:1' }]), 'also after its removal');
+  t.notOk(follows(['proxy:1', 'a:1'], [{ address: 'a:1' }]), 'the list came through a proxy');
+  t.end();
 });

@@ -110,7 +110,7 @@ class LoginLink implements Link {
     if (objection !== undefined) {
       this.#state = 'ended';
       this.#link.close(1000, '');
-      this.#handler.onClose({ code: 1006, message: objection });
+      this.#handler.onClose({ code: 1006, message: objection, isUntrusted: true });
       return;
     }
     this.#state = 'greeted';
