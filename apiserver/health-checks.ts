@@ -67,7 +67,7 @@ export function healthChecks(parts: HealthParts): readonly HealthCheck[] {
   ];
 }
 
-/** A warning, because a restart for a failed probe would lose the events that wait. */
+/** A warning, because the server still serves what the policy does not log. */
 function auditChecks(auditLog: HealthParts['auditLog']): readonly HealthCheck[] {
   if (auditLog === undefined) return [];
   const check = (): Promise<string | undefined> => Promise.resolve(auditLog.problem?.());

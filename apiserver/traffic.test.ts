@@ -337,3 +337,51 @@ t.test('no request succeeds unlogged while the audit log is behind', async (t) =
   t.equal((await api.get('/readyz/audit-log')).status, 200);
   t.equal((await create()).status, 201);
 });
+
+t.test('no response leaves before its event is written', async (t) => {
+  const lines: string[] = [];
+  let onWait = (): Promise<boolean> => Promise.resolve(true);
+  let problem: string | undefined;
+  let isDropping = false;
+  const { log } = auditLogOf(
+    'omitStages: [RequestReceived]\n' + 'rules: [{level: RequestResponse, users: [admin]}]',
+  );
+  const api = await startTestApi(t, {
+    auditLog: {
+      policy: log.policy,
+      write: (line) => !isDropping && lines.push(line) > 0,
+      written: () => onWait(),
+      problem: () => problem,
+    },
+  });
+  const data = { large: 'x'.repeat(900_000) };
+  for (const name of 'abcde') await api.post(CM, { metadata: { name }, data });
+  t.equal((await api.get(CM)).json.items.length, 5, 'a list beyond what is logged');
+  t.match((await api.get(`${CM}?limit=2`)).json.items, { length: 2 });
+  t.match(lines.slice(-2), [/audit.k8s.io.truncated/, /"responseObject"/]);
+
+  onWait = () => Promise.resolve(lines.length === 0);
+  const withheld = { status: 500, text: /audit log cannot be written.*withheld/ };
+  for (const path of [`${CM}/a`, `${CM}/missing`, CM, `${CM}?watch=1`]) {
+    lines.length = 0;
+    t.match(await api.get(path), withheld, path);
+  }
+  t.notMatch((await api.get('/metrics')).text, /^apiserver_longrunning_requests.*configmaps.* 1/m);
+
+  const create = () => api.post(CM, { metadata: { name: 'new' } });
+  const rejected = { status: 500, text: /audit log cannot be written.*not handled/ };
+  t.match(await create(), rejected, 'an earlier line is not written');
+  onWait = () => Promise.resolve(true);
+  problem = 'the volume is full';
+  t.match(await create(), rejected);
+  problem = undefined;
+  isDropping = true;
+  t.match(await api.get(`${CM}/a`), withheld, 'its own line is dropped');
+  isDropping = false;
+
+  const hung = Promise.withResolvers<boolean>();
+  onWait = () => hung.promise;
+  t.equal((await api.post(`${CM}?timeout=1ms`, { metadata: { name: 'new' } })).status, 504);
+  hung.resolve(true);
+  t.equal((await create()).status, 201, 'none of these has taken effect');
+});

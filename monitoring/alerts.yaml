@@ -134,6 +134,19 @@ groups:
           summary: The disk of {{ $labels.instance }} of {{ $labels.keelson_cluster }} is full or stuck.
           description: The member cannot store writes. It resumes by itself when the disk works.
 
+      - alert: KeelsonAuditDiskFilling
+        expr: |
+          (
+            last_over_time(keelson_audit_disk_free_bytes{keelson_cluster!=""}[1d])
+            / last_over_time(keelson_audit_disk_size_bytes[1d]) < 0.1
+          )
+          and on (keelson_cluster, instance) up
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The audit volume of {{ $labels.instance }} of {{ $labels.keelson_cluster }} has {{ $value | humanizePercentage }} free.
+          description: Move old audit logs away, or set --audit-log-maxbackup. On a full volume, audited requests fail.
+
   - name: keelson-data
     rules:
       - alert: KeelsonCorrupt

@@ -112,7 +112,7 @@ t.test('the audit log goes on under its name, whatever others do to the file', a
   const log = openAuditLog({ auditLogPath: path, auditPolicyFile, ...limits }, context)!;
   const write = async (line: string): Promise<string> => {
     log.write(line.padEnd(20));
-    await log.close();
+    t.ok(await log.written());
     return `${line.padEnd(20)}\n`;
   };
   await write('first');
@@ -170,15 +170,17 @@ t.test(
       truncateSync(auditLogPath, fullBytes);
       limitFileSize(fullBytes + 9);
       for (const line of ['first', 'second', 'third']) log.write(line);
+      t.equal(await log.written(), false, 'a request does not wait for room');
       for (let retry = 0; retry < 3; retry++) {
         clock.advance(1_000);
         await pollUntil(() => clock.pending > 0);
       }
-      t.match(log.problem?.(), /EFBIG.*events wait in memory/);
-      t.same(errors, ['cannot write the audit log: events wait in memory']);
+      t.match(log.problem?.(), /EFBIG.*requests are rejected/);
+      t.same(errors, ['cannot write the audit log: audited requests fail']);
+      t.throws(() => log.throwIfFailing(), /Cannot write the audit log .*EFBIG.*make room/);
       if (remedy === 'none') {
         await log.close();
-        t.equal(errors[1], 'audit events are lost');
+        t.equal(await log.written(), false);
         t.equal(clock.pending, 0, 'no retry keeps the process alive');
         continue;
       }
@@ -186,7 +188,7 @@ t.test(
       if (remedy === 'deleted') rmSync(auditLogPath);
       if (remedy === 'truncated') truncateSync(auditLogPath);
       clock.advance(1_000);
-      await log.close();
+      await pollUntil(() => log.written());
       const before = remedy === 'room' ? 'first\n' : '';
       const text = readFileSync(auditLogPath, 'utf8').replaceAll('\0', '');
       t.equal(text, `${before}second\nthird\n`, remedy);
@@ -210,4 +212,31 @@ t.test('an audit log that may end at a terminal has no control characters', asyn
   await log.close();
   const bytes = Buffer.alloc(100);
   t.equal(bytes.toString('utf8', 0, readSync(reader, bytes)), '"\\u009b\\u202e"\n');
+});
+
+t.test('a request learns when a pipe has its line, hangs or has lost its reader', async (t) => {
+  const directory = temporaryDirectory(t);
+  const auditLogPath = join(directory, 'pipe');
+  const auditPolicyFile = join(directory, 'policy');
+  writeFileSync(auditPolicyFile, POLICY);
+  execFileSync('mkfifo', [auditLogPath]);
+  const reader = openSync(auditLogPath, constants.O_RDONLY | constants.O_NONBLOCK);
+  const clock = new ManualClock();
+  const log = openAuditLog({ auditLogPath, auditPolicyFile }, { clock, logger: nullLogger })!;
+  log.write('fits');
+  const first = log.written();
+  log.write('x'.repeat(2 ** 21));
+  const second = log.written();
+  t.ok(await first);
+  log.write('queued');
+  const third = log.written();
+  clock.advance(4_999);
+  t.same([log.isBehind(), log.problem()], [false, undefined], 'it is only slow');
+  clock.advance(1);
+  t.match([log.isBehind(), log.problem()], [true, /too slowly/]);
+  t.doesNotThrow(() => log.throwIfFailing());
+  closeSync(reader);
+  t.strictSame(await Promise.all([second, third]), [false, false]);
+  t.match([log.isBehind(), log.problem()], [false, /EPIPE/]);
+  await log.close();
 });

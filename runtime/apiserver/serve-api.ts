@@ -50,6 +50,7 @@ import type {
 import { loadOnce, type CertificateLoader } from '../../setup/pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
 import { API_SETTINGS } from '../../setup/settings/settings';
+import { addAuditDiskMetrics } from '../../setup/monitoring/resource-metrics';
 import { loadAdmissionConfig } from './admission-file';
 import { resolveAdvertised } from './advertised';
 import { openAuditLog } from './audit-log';
@@ -128,6 +129,8 @@ export async function serveApi(
 ): Promise<ServedApi> {
   const { wrapAdmission = (plugins: readonly AdmissionPlugin[]) => plugins } = backend;
   const shared = apiServerOptions(options, backend, context, defer);
+  const auditLog = openAuditLog(options, context);
+  defer(() => auditLog?.close());
   const closed = new AbortController();
   defer(() => closed.abort());
   const { kv, overrides: { keyPrefix } = {} } = backend;
@@ -136,11 +139,12 @@ export async function serveApi(
   const encryption = openEncryption(options.encryptionProviderConfig, store, record);
   const { hint } = context;
   const hints = hint === undefined || shared.workloads !== undefined ? [] : [workloadsHint(hint)];
-  const create = (features: FeatureSettings): ApiServer =>
-    createApiServer({
+  const create = (features: FeatureSettings): ApiServer => {
+    const server = createApiServer({
       ...shared,
       ...features,
       ...(encryption && { encryption }),
+      ...(auditLog && { auditLog }),
       admissionPlugins: (parts) => [
         ...wrapAdmission(shared.admissionPlugins(parts)),
         ...hints,
@@ -150,6 +154,9 @@ export async function serveApi(
       ...backend.overrides,
       control: { ...shared.control, ...backend.overrides?.control },
     });
+    addAuditDiskMetrics(server.metrics, auditLog?.readSpace);
+    return server;
+  };
   const durable = backend.isInMemory ? undefined : store;
   const versioned = new VersionedApi(create, options, durable, backend.lastVersion);
   // A server in memory needs no file to live, and a test runner may hold many descriptors.
@@ -174,7 +181,10 @@ export async function serveApi(
   await versioned.settle();
   const api = versioned.server;
   connections?.countIn(api.metrics);
-  await api.start(advertised).catch(explainStartFailure);
+  await api.start(advertised).catch((error: unknown) => {
+    auditLog?.throwIfFailing();
+    explainStartFailure(error);
+  });
   if (durable !== undefined && encryption !== undefined) await record.begin();
   return { api, http, address, processes: shared.workloads?.processes };
 }
@@ -202,8 +212,6 @@ function apiServerOptions(
   const admission = loadAdmissionConfig(options, (message) => logger.warn(message));
   const closed = new AbortController();
   defer(() => closed.abort());
-  const auditLog = openAuditLog(options, context);
-  defer(() => auditLog?.close());
   const https = new NodeHttpsClient();
   defer(() => https.close());
   const parts = { clock, logger, https, audiences: tokens.audiences, signal: closed.signal };
@@ -245,7 +253,6 @@ function apiServerOptions(
     control: { faults: options.enableFaults },
     undecodable: options.allowUndecodable === true ? 'allow' : 'report',
     withoutCache: !options.cache,
-    ...(auditLog === undefined ? {} : { auditLog }),
   };
 }
 

@@ -70,3 +70,33 @@ export function addDiskMetrics(registry: MetricsRegistry, read: () => DiskSpace)
     }
   });
 }
+
+/** That volume may hang, so a scrape shows the reading that the one before it has begun. */
+export function addAuditDiskMetrics(
+  registry: MetricsRegistry,
+  read: (() => Promise<DiskSpace>) | undefined,
+): void {
+  const free = registry.gauge({
+    name: 'keelson_audit_disk_free_bytes',
+    help: "Space that this server may still use on its audit log's file system.",
+  });
+  const size = registry.gauge({
+    name: 'keelson_audit_disk_size_bytes',
+    help: "Size of the file system of this server's audit log.",
+  });
+  if (read === undefined) return;
+  let reading: Promise<void> | undefined;
+  const show = ({ freeBytes, sizeBytes }: DiskSpace): void => {
+    if (freeBytes === Infinity) return;
+    free.set([], freeBytes);
+    size.set([], sizeBytes);
+  };
+  const refresh = (): void => {
+    // One that fails keeps the last values.
+    reading ??= read()
+      .then(show, () => undefined)
+      .finally(() => (reading = undefined));
+  };
+  registry.beforeScrape(refresh);
+  refresh();
+}

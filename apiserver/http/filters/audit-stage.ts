@@ -3,6 +3,9 @@
  * is received and one when the response is complete; a watch also gets one when its response
  * starts. The handler that reads the body records the request object. The response is buffered only
  * at the RequestResponse level, and only up to the request size limit.
+ *
+ * A request waits for the log before it is handled, and again before its response leaves. So a
+ * served request is in the log, however the server ends.
  */
 import type { Clock } from '../../../base/ports/clock';
 import {
@@ -17,24 +20,33 @@ import type { ApiServerLimits } from '../../limits';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { parseJson } from '../../machinery/json';
 import type { Json } from '../../machinery/object';
-import { isApiError, tooManyRequests, type ApiError, type Status } from '../../machinery/status';
+import {
+  internalError,
+  isApiError,
+  timeout,
+  tooManyRequests,
+  type ApiError,
+  type Status,
+} from '../../machinery/status';
 import { parseYaml } from '../../machinery/yaml';
 import { isProtobuf, parseProtobuf, type BuiltinTypes } from '../../schema';
 import { isProbe } from '../endpoints/health';
 import { authorizationAttributes } from './authorization';
 import type { ApiMetrics } from './metrics';
-import { observedBody } from './observed-body';
+import { observedBody, readAhead } from './observed-body';
 import type { Handler, RequestContext } from '../request-context';
 import { isLongRunning } from '../request-info';
 
 /** An audit policy and the sink for its events. */
 export interface AuditLog {
   readonly policy: AuditPolicy;
-  /** Takes a line without its newline. Returns false if the line was dropped. */
+  /** Takes a line without its newline. Returns false if it was dropped, which fails its request. */
   readonly write: (line: string) => boolean;
+  /** Resolves with whether all lines so far are written. Requests wait for it, and fail if not. */
+  readonly written?: () => Promise<boolean>;
   /** While this returns true, requests that the policy would log get 429. */
   readonly isBehind?: () => boolean;
-  /** Why lines are not being written, for `/readyz/audit-log`. */
+  /** Why lines are not being written, for `/readyz/audit-log`. Audited requests then fail. */
   readonly problem?: () => string | undefined;
 }
 
@@ -52,10 +64,10 @@ export function audited(
   next: Handler,
 ): Promise<ApiResponse> {
   const { auditLog } = parts;
-  return auditLog === undefined ? next(context) : written({ ...parts, auditLog }, context, next);
+  return auditLog === undefined ? next(context) : logged({ ...parts, auditLog }, context, next);
 }
 
-async function written(
+async function logged(
   parts: AuditParts & { readonly auditLog: AuditLog },
   context: RequestContext,
   next: Handler,
@@ -64,21 +76,47 @@ async function written(
   const attributes = authorizationAttributes(context);
   const decision = auditLog.policy.decide(attributes);
   if (decision.level === 'None') return next(context);
-  const { path } = context.info;
-  // A failed probe may cause a restart, which would lose the waiting events.
-  if (auditLog.isBehind?.() === true && !isProbe(path) && path !== '/metrics') {
-    parts.metrics.auditRejections.increment();
-    throw tooManyRequests('The audit log is not written fast enough, please try again later.');
-  }
+  if (!isExempt(context)) admit(parts);
   const audit = new RequestAudit(parts, context, { attributes, decision });
   if (!hasOneEvent(context)) audit.log('RequestReceived');
+  if (!(await audit.isWritten())) throw rejection(parts, NOT_HANDLED);
+  let response: ApiResponse;
   try {
-    return audit.following(await next(context));
+    // The wait may have outlasted the deadline.
+    if (context.signal.aborted) throw timeout();
+    response = await audit.following(await next(context));
   } catch (error) {
     if (isApiError(error)) audit.failed(error);
     else audit.log('Panic', { status: 'Failure', reason: 'InternalError', code: 500 });
-    throw error;
+    throw (await audit.isWritten()) ? error : rejection(parts, WITHHELD);
   }
+  if (await audit.isWritten()) return response;
+  const { body } = response;
+  if (!(body instanceof Uint8Array)) await body[Symbol.asyncIterator]().return?.();
+  throw rejection(parts, WITHHELD);
+}
+
+const NOT_HANDLED = 'the request was not handled';
+const WITHHELD = 'the response is withheld, but the request may have taken effect';
+
+/** These show what is wrong with the log, so they do not depend on it. */
+function isExempt({ info: { path } }: RequestContext): boolean {
+  return isProbe(path) || path === '/metrics';
+}
+
+/** Throws if the log takes no more requests, whose events would only pile up. */
+function admit(parts: AuditParts & { readonly auditLog: AuditLog }): void {
+  const { auditLog, metrics } = parts;
+  if (auditLog.isBehind?.() === true) {
+    metrics.auditRejections.increment();
+    throw tooManyRequests('The audit log is not written fast enough, please try again later.');
+  }
+  if (auditLog.problem?.() !== undefined) throw rejection(parts, NOT_HANDLED);
+}
+
+function rejection({ metrics }: AuditParts, effect: string): ApiError {
+  metrics.auditRejections.increment();
+  return internalError(`the audit log cannot be written (see /readyz/audit-log): ${effect}`);
 }
 
 /** Kubernetes logs a failed authentication once, at the stage `ResponseStarted`. */
@@ -126,6 +164,7 @@ class RequestAudit {
   readonly #decision: AuditDecision;
   readonly #receivedMs: number;
   readonly #response: KeptBody;
+  #hasDropped = false;
 
   constructor(
     parts: AuditParts & { readonly auditLog: AuditLog },
@@ -140,27 +179,39 @@ class RequestAudit {
     this.#response = new KeptBody(parts.limits.requestBodyBytesMax);
   }
 
-  /** Wraps a response so that ResponseComplete is logged once its body has been consumed. */
-  following(response: ApiResponse): ApiResponse {
-    const { status: code, headers, body } = response;
+  /** Whether the log has the events so far. */
+  async isWritten(): Promise<boolean> {
+    if (isExempt(this.#context)) return true;
+    return !this.#hasDropped && (await this.#parts.auditLog.written?.()) !== false;
+  }
+
+  /** Logs a response before any of it is sent. A long-running one is logged again at its end. */
+  async following(response: ApiResponse): Promise<ApiResponse> {
+    const { status: code, headers } = response;
+    let { body } = response;
     const { info, record, types } = this.#context;
     const isWatch = isLongRunning(info);
-    const keep = (chunk: Uint8Array): void => {
-      if (this.#decision.level === 'RequestResponse' && !isWatch) this.#response.add(chunk);
-    };
     const onEnd = (): void =>
       this.log(
         'ResponseComplete',
         { ...record.success, code },
         this.#response.parsed(headers['content-type']?.toString(), types),
       );
+    const isKept = this.#decision.level === 'RequestResponse' && !isWatch;
     if (body instanceof Uint8Array) {
-      keep(body);
-      onEnd();
-      return response;
+      if (isKept) this.#response.add(body);
+    } else if (isWatch) {
+      this.log('ResponseStarted', { code });
+      return { ...response, body: observedBody(body, { onChunk: () => undefined, onEnd }) };
+    } else if (isKept && response.isProxied !== true) {
+      // A proxied body may never end, and Kubernetes does not log it either.
+      body = await readAhead(body, (chunk) => {
+        this.#response.add(chunk);
+        return !this.#response.isTruncated;
+      });
     }
-    if (isWatch) this.log('ResponseStarted', { code });
-    return { ...response, body: observedBody(body, { onChunk: keep, onEnd }) };
+    onEnd();
+    return { ...response, body };
   }
 
   /** Logs the Status that the client gets. */
@@ -199,7 +250,8 @@ class RequestAudit {
         ? { ...record.annotations, 'audit.k8s.io/truncated': 'true' }
         : record.annotations,
     };
-    const isWritten = auditLog.write(auditEventLine(facts, this.#decision));
-    (isWritten ? metrics.auditEvents : metrics.auditErrors).increment();
+    const isTaken = auditLog.write(auditEventLine(facts, this.#decision));
+    this.#hasDropped ||= !isTaken;
+    (isTaken ? metrics.auditEvents : metrics.auditErrors).increment();
   }
 }

@@ -44,3 +44,23 @@ export function observedBody(
     },
   };
 }
+
+/** Reads chunks for as long as `wantsMore` returns true. Returns the whole stream. */
+export async function readAhead(
+  body: AsyncIterable<Uint8Array>,
+  wantsMore: (chunk: Uint8Array) => boolean,
+): Promise<AsyncIterable<Uint8Array>> {
+  const chunks = body[Symbol.asyncIterator]();
+  const ahead: IteratorResult<Uint8Array>[] = [];
+  let result: IteratorResult<Uint8Array>;
+  do {
+    result = await chunks.next();
+    ahead.push(result);
+  } while (result.done !== true && wantsMore(result.value));
+  return {
+    [Symbol.asyncIterator]: () => ({
+      next: async () => ahead.shift() ?? chunks.next(),
+      return: async () => (await chunks.return?.()) ?? { value: undefined, done: true },
+    }),
+  };
+}

@@ -10,8 +10,12 @@ export interface DiskSpace {
 
 /** The space of a path's file system. */
 export function diskSpaceAt(path: string): DiskSpace {
-  const stats = statfsSync(path);
-  return { freeBytes: freeBytesOf(stats), sizeBytes: stats.blocks * blockBytesOf(stats) };
+  return spaceOf(statfsSync(path));
+}
+
+/** Like {@link diskSpaceAt}, for a volume that may hang. */
+export async function diskSpaceElsewhere(path: string): Promise<DiskSpace> {
+  return spaceOf(await statfs(path));
 }
 
 /** The free bytes on a path's file system. Infinity for one without a size, such as ramfs. */
@@ -22,6 +26,10 @@ export function freeBytesAt(path: string): number {
 /** Like {@link freeBytesAt}, for a volume that may hang. */
 export async function freeBytesElsewhere(path: string): Promise<number> {
   return freeBytesOf(await statfs(path));
+}
+
+function spaceOf(stats: StatsFs): DiskSpace {
+  return { freeBytes: freeBytesOf(stats), sizeBytes: stats.blocks * blockBytesOf(stats) };
 }
 
 function freeBytesOf(stats: StatsFs): number {

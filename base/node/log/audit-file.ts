@@ -16,13 +16,15 @@ import {
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { diskSpaceElsewhere, type DiskSpace } from '../disk/free-bytes';
 import { delay, type Clock } from '../../ports/clock';
 import type { Logger } from '../../ports/logger';
 
 const FOLDER = { recursive: true, mode: 0o700 } as const;
 const FILE_MODE = 0o600;
 const NEWLINE = 0x0a;
-const RETRY_MS = 250;
+/** The pause before a failed write is repeated. */
+export const RETRY_MS = 250;
 
 /** A descriptor, and the file that it was opened for. */
 export interface OpenFile {
@@ -59,9 +61,10 @@ export class AuditFile {
   readonly #context: Context;
   #file: OpenFile;
   #rotatedMs = 0;
-  /** The failures of the previous call, which are not logged again while they last. */
-  #causes: readonly string[] = [];
-  #failure: string | undefined;
+  /** Why the last rotation has failed, which is not logged again while it lasts. */
+  #rotationCode: string | undefined;
+  /** Ends with the last call that has begun. */
+  #turn: Promise<unknown> = Promise.resolve();
   /** The start of a line that a failed write has left at the end of a file. */
   #torn: { readonly file: OpenFile; readonly size: number; readonly length: number } | undefined;
 
@@ -73,39 +76,50 @@ export class AuditFile {
     this.#context = context;
   }
 
-  /** Why the last write has failed, until one succeeds. */
-  get failure(): string | undefined {
-    return this.#failure;
+  /** The space of its volume. */
+  readSpace(): Promise<DiskSpace> {
+    return this.#inTurn(() => diskSpaceElsewhere(dirname(this.#path)));
   }
 
   /** Writes whole lines, and repeats a write that fails until the signal aborts. Never rejects. */
-  async append(lines: string, signal: AbortSignal): Promise<void> {
-    const causes: string[] = [];
-    const report = (message: string, error: unknown): void => {
-      const { code = '', message: cause } = error as NodeJS.ErrnoException;
-      const id = message + code;
-      if (causes.includes(id)) return;
-      causes.push(id);
-      if (this.#causes.includes(id)) return;
-      this.#context.logger.error(message, { path: this.#path, cause });
-    };
+  async append(
+    lines: string,
+    signal: AbortSignal,
+    onFailure: (error: Error) => void,
+  ): Promise<void> {
     let rest = Buffer.from(lines);
     while (rest.length > 0) {
-      const room = await this.#makeRoom(rest).catch((error: unknown) => {
-        report('audit log rotation failed: writing on to the open file', error);
-        return { length: rest.length, size: this.#torn?.size ?? 0 };
-      });
       try {
-        rest = rest.subarray(await this.#write(rest.subarray(0, room.length), room.size));
-        this.#failure = undefined;
+        rest = rest.subarray(await this.#inTurn(() => this.#writeSome(rest)));
       } catch (error) {
-        this.#failure = (error as Error).message;
-        report('cannot write the audit log: events wait in memory', error);
-        if (signal.aborted) break;
+        onFailure(error as Error);
+        if (signal.aborted) return;
         await delay(this.#context.clock, RETRY_MS, signal);
       }
     }
-    this.#causes = causes;
+  }
+
+  #inTurn<T>(call: () => Promise<T>): Promise<T> {
+    const result = this.#turn.then(call);
+    this.#turn = result.catch(() => undefined);
+    return result;
+  }
+
+  /** Returns the length of the lines that it has written. */
+  async #writeSome(lines: Buffer): Promise<number> {
+    let room = { length: lines.length, size: this.#torn?.size ?? 0 };
+    try {
+      room = await this.#makeRoom(lines);
+      this.#rotationCode = undefined;
+    } catch (error) {
+      const { code = '', message: cause } = error as NodeJS.ErrnoException;
+      if (code !== this.#rotationCode) {
+        const message = 'audit log rotation failed: writing on to the open file';
+        this.#context.logger.error(message, { path: this.#path, cause });
+      }
+      this.#rotationCode = code;
+    }
+    return this.#write(lines.subarray(0, room.length), room.size);
   }
 
   /** Makes one write to a file of `size` bytes. Returns the length of the lines now complete. */

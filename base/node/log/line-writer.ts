@@ -25,10 +25,22 @@ export type LineWriterOptions = Destination & {
 /** Writes a chunk and calls back once, whether or not it succeeded. */
 type Sink = (chunk: string, written: () => void) => void;
 
+/** Why a write has failed, and what it has not written. */
+export interface WriteFailure {
+  readonly error: Error;
+  readonly rest: string | Uint8Array;
+}
+
+/** A {@link Sink} that reports a failure. */
+export type DescriptorSink = (
+  chunk: string | Uint8Array,
+  written: (failure?: WriteFailure) => void,
+) => void;
+
 const QUEUED_MAX = 256 * 1024;
 
 /** Shared by all writers to standard output: the event loop allows one socket per descriptor. */
-let stdoutSink: Sink | undefined;
+let stdoutSink: DescriptorSink | undefined;
 
 /** Writes lines as fast as the reader takes them, and not faster. */
 export class LineWriter {
@@ -44,8 +56,7 @@ export class LineWriter {
   constructor(options: LineWriterOptions) {
     this.#options = options;
     this.#queuedMax = options.queuedMax ?? QUEUED_MAX;
-    if ('sink' in options) this.#sink = options.sink;
-    else this.#sink = options.fd === 1 ? (stdoutSink ??= openSink(1)) : openSink(options.fd);
+    this.#sink = 'sink' in options ? options.sink : sinkOf(options.fd);
   }
 
   /** Lines dropped since the last report in the output. */
@@ -108,7 +119,12 @@ export class LineWriter {
   }
 }
 
-function openSink(fd: number): Sink {
+/** Writes to a descriptor without blocking. */
+export function sinkOf(fd: number): DescriptorSink {
+  return fd === 1 ? (stdoutSink ??= openSink(1)) : openSink(fd);
+}
+
+function openSink(fd: number): DescriptorSink {
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
   const kind = fstatSync(fd);
   if (!kind.isFIFO() && !kind.isSocket())
@@ -120,14 +136,15 @@ function openSink(fd: number): Sink {
   // Output alone keeps no process alive, and a reader that went away is no reason to fail.
   socket.unref();
   socket.on('error', () => undefined);
-  return (chunk, written) => socket.write(chunk, () => written());
+  return (chunk, written) =>
+    socket.write(chunk, (error) => written(error ? { error, rest: chunk } : undefined));
 }
 
 /** A write may take only part of the bytes. After an error the rest is given up. */
-function writeAll(fd: number, bytes: Uint8Array, written: () => void): void {
+function writeAll(fd: number, bytes: Uint8Array, written: (failure?: WriteFailure) => void): void {
   write(fd, bytes, (error, count) => {
-    if (error === null && count > 0 && count < bytes.length)
-      writeAll(fd, bytes.subarray(count), written);
+    if (error !== null) written({ error, rest: bytes });
+    else if (count > 0 && count < bytes.length) writeAll(fd, bytes.subarray(count), written);
     else written();
   });
 }

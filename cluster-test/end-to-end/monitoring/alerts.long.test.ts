@@ -45,24 +45,39 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 const MIB = 1024 * 1024;
 /** A tenth of it is enough for the member to work. */
 const DISK_BYTES = 320 * MIB;
+const AUDIT_BYTES = 32 * MIB;
+const AUDIT_POLICY =
+  '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata, verbs: [create]}]}';
 
 const skip = missingPrograms('prometheus') || (smallDiskObstacle() ?? false);
 
 t.test('each alert fires by its fault', { skip }, async (t) => {
   const workspace = new Workspace('alerts');
   const backups = join(workspace.directory, 'backups');
+  const audit = join(workspace.directory, 'audit');
+  mkdirSync(audit);
+  moveToSmallDisk(audit, AUDIT_BYTES);
+  const policy = join(workspace.directory, 'policy.yaml');
+  writeFileSync(policy, AUDIT_POLICY);
   const cluster = await ProcessCluster.start([
     '--no-restart',
     `--backup-dir=${backups}`,
     '--backup-interval=5s',
+    `--audit-log-path=${join(audit, 'audit.log')}`,
+    `--audit-policy-file=${policy}`,
   ]);
-  t.teardown(() => cluster.destroy().finally(() => workspace.close()));
+  t.teardown(() =>
+    cluster
+      .destroy()
+      .finally(() => moveFromSmallDisk(audit))
+      .finally(() => workspace.close()),
+  );
   const metrics = await reserveAddress();
   const folder = dataPaths(cluster.dataDir).monitoring;
   const prometheus = await Prometheus.start(workspace, folder, [jobOfManual(metrics)]);
   t.jobs = 2;
   await Promise.all([
-    t.test('keelson up', (t) => checkUp(t, prometheus, cluster, backups)),
+    t.test('keelson up', (t) => checkUp(t, prometheus, cluster, { backups, audit })),
     t.test('keelson etcd', (t) => checkEtcd(t, prometheus, workspace, metrics)),
   ]);
   t.strictSame(
@@ -81,7 +96,12 @@ function jobOfManual(target: string): object {
   return (parse(text) as { scrape_configs: [object] }).scrape_configs[0];
 }
 
-async function checkUp(t: Test, prometheus: Prometheus, cluster: ProcessCluster, backups: string) {
+async function checkUp(
+  t: Test,
+  prometheus: Prometheus,
+  cluster: ProcessCluster,
+  { backups, audit }: Readonly<Record<'backups' | 'audit', string>>,
+) {
   const paths = dataPaths(cluster.dataDir);
   const { clusterId, members } = requireClusterFile(paths);
   const own = `keelson_cluster="${clusterId}"`;
@@ -122,6 +142,11 @@ async function checkUp(t: Test, prometheus: Prometheus, cluster: ProcessCluster,
     await prometheus.expect(`count(${query})`, () => 'data', ['data']);
   }
   t.pass('each panel has data');
+
+  const oldLog = join(audit, 'old.log');
+  writeFileSync(oldLog, Buffer.alloc(diskSpaceAt(audit).freeBytes - 2 * MIB));
+  await expect('a filling audit volume', 'KeelsonAuditDiskFilling apiserver-1');
+  rmSync(oldLog);
 
   renameSync(backups, `${backups}.aside`);
   writeFileSync(backups, 'a file in the way');
