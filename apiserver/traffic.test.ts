@@ -380,8 +380,12 @@ t.test('no response leaves before its event is written', async (t) => {
   isDropping = false;
 
   const hung = Promise.withResolvers<boolean>();
-  onWait = () => hung.promise;
-  t.equal((await api.post(`${CM}?timeout=1ms`, { metadata: { name: 'new' } })).status, 504);
+  const waiting = Promise.withResolvers<void>();
+  onWait = () => (waiting.resolve(), hung.promise);
+  const late = api.post(`${CM}?timeout=1s`, { metadata: { name: 'new' } });
+  await waiting.promise;
+  api.clock.advance(1_000);
+  t.equal((await late).status, 504);
   hung.resolve(true);
   t.equal((await create()).status, 201, 'none of these has taken effect');
 });

@@ -44,6 +44,7 @@ import { registerUndelete } from './commands/undelete/command';
 import { registerUp } from './commands/up/command';
 import { registerVerify } from './commands/verify/command';
 import { registerWal } from './commands/wal/command';
+import { checkPathArguments } from './flags/path-arguments';
 import { VersionedProgram } from './flags/version-flag';
 import { HELP_LAYOUT } from './output/help';
 import { print } from './output/print';
@@ -101,6 +102,7 @@ export function buildProgram(): Command {
     .configureOutput({
       outputError: (text, write) => write(escapeLines(text.replace(/^error: /, 'keelson: '))),
     })
+    .hook('preAction', (_program, command) => checkPathArguments(command))
     .hook('preAction', (_program, command) => checkStoreIsRunning(command))
     .showHelpAfterError('(run with --help for usage)')
     .addHelpText('after', '\nRun `keelson <command> --help` for details.');

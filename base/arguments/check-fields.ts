@@ -1,5 +1,6 @@
 /** Validates the arguments of public functions, for callers without a type checker. */
 import { inspect } from 'node:util';
+import { pathProblem } from './paths';
 import { nearestName } from './typos';
 
 /** What one option must be. */
@@ -7,6 +8,8 @@ export interface Rule {
   /** Completes "must be". */
   readonly expected: string;
   readonly accepts: (value: unknown) => boolean;
+  /** What is wrong with a value that `accepts` lets pass, as sentences. */
+  readonly problem?: (value: unknown) => string | undefined;
   readonly isRequired?: boolean;
 }
 
@@ -18,6 +21,9 @@ export const STRING: Rule = {
   expected: 'a non-empty string',
   accepts: (value) => typeof value === 'string' && value !== '',
 };
+
+/** The path of a local file or directory. */
+export const PATH: Rule = { ...STRING, problem: (value) => pathProblem(String(value)) };
 
 /** An array of strings that are not empty. */
 export const STRINGS: Rule = {
@@ -85,8 +91,12 @@ export function isOptions(value: unknown): value is Readonly<Record<string, unkn
 
 /** Throws a `TypeError` that starts with `caller`, unless the rule accepts the value. */
 export function checkArgument(caller: string, name: string, value: unknown, rule: Rule): void {
-  if (rule.accepts(value)) return;
-  throw new TypeError(`${caller}: "${name}" must be ${rule.expected}, but is ${show(value)}`);
+  if (!rule.accepts(value)) {
+    throw new TypeError(`${caller}: "${name}" must be ${rule.expected}, but is ${show(value)}`);
+  }
+  const problem = rule.problem?.(value);
+  if (problem !== undefined)
+    throw new TypeError(`${caller}: "${name}" is ${show(value)}. ${problem}`);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Recognizes a text that is no local path, and would silently name a new folder. */
 
-const UNEXPANDED = /^(?:~|\$[A-Z_][A-Z\d_]*|\$\{\w+\})(?=[/\\]|$)/;
+const UNEXPANDED = /^(?:~[a-z][\w-]*(?=\/)|~|\$[A-Z_][A-Z\d_]*|\$\{\w+\}|%\w+%)(?=[/\\]|$)/;
 /** One letter is a drive of Windows. */
 const URL_START = /^[a-z][a-z\d+.-]+:\/\//i;
 

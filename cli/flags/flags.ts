@@ -6,15 +6,13 @@ import {
   UP_SETTINGS,
 } from '../../setup/settings/cluster-settings';
 import { STORE_CLIENT_SETTINGS } from '../../setup/settings/store-settings';
-import { fileList, localPath } from './parsers';
+import { fileList } from './parsers';
 import { flagsOf } from './setting-flags';
 
 /** `--data-dir`. In a step of `explore` it defaults to the run's cluster, not the folder's. */
 export function dataDirOption(what = 'cluster data directory'): Option {
   const ofStep = process.env[STEP_VARIABLE] && process.env[DATA_DIR_VARIABLE];
-  return new Option('--data-dir <dir>', what)
-    .argParser(localPath)
-    .default(ofStep || UP_SETTINGS.dataDir.default);
+  return new Option('--data-dir <dir>', what).default(ofStep || UP_SETTINGS.dataDir.default);
 }
 
 /** The flags of {@link StoreOptions}. */

@@ -26,7 +26,7 @@ function syntaxOf(setting: Flag): [placeholder: string, parser?: (text: string) 
     switch: [''],
     boolean: ['<bool>', parsers.trueOrFalse],
     text: [format === 'address' ? '<host:port>' : '<text>'],
-    file: ['<file>', parsers.localPath],
+    file: ['<file>'],
     files: ['<file>', parsers.fileList],
     texts: ['<text>', parsers.fileList],
     list: ['<names>', parsers.commaList],

@@ -1,5 +1,5 @@
 /** The options of `startCluster`. */
-import { checkFields, oneOf, SIGNAL, STRING } from '../../base/arguments/check-fields';
+import { checkFields, oneOf, PATH, SIGNAL } from '../../base/arguments/check-fields';
 import {
   offeredBy,
   rulesOf,
@@ -33,7 +33,7 @@ export function checkClusterOptions(given: ClusterOptions): ClusterOptions {
       accepts: (value) =>
         Number.isInteger(value) && Number(value) >= 1 && Number(value) <= API_SERVERS_MAX,
     },
-    dataDir: STRING,
+    dataDir: PATH,
     signal: SIGNAL,
     ...rulesOf(offeredBy(API_SETTINGS, 'cluster')),
     ...API_OPTION_RULES,

@@ -8,14 +8,14 @@ import { historyOf } from '../../../setup/settings/history';
 import type { RequestLimits } from '../../../store/limits';
 import { requestLimitsOf } from '../../../store/replica';
 import type { GoFlags } from '../../flags/go/go-flags';
-import { byteSize } from '../../flags/parsers';
+import { byteSize, localPath } from '../../flags/parsers';
 import { loginOf } from './auth-options';
 import { backupsOf } from './backup-options';
 import { corsWarnings } from './cors';
 import { portsOf } from './port-options';
 import type { GivenSettings } from './sources';
 import { tlsWarnings, unusedTlsFlags } from './tls-options';
-import { choiceOf, positive } from './values';
+import { choiceOf, parsed, positive } from './values';
 
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
@@ -46,6 +46,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
   if (!isFromFile && flags.has('listen-client-urls') && !flags.has('advertise-client-urls')) {
     throw new CommandError('--listen-client-urls requires --advertise-client-urls.');
   }
+  const dataDir = parsed(flags, 'data-dir', localPath);
   const ports = portsOf(flags);
   const { limits, warnings } = limitsOf(flags);
   const auth = loginOf(flags);
@@ -57,7 +58,7 @@ export function memberOptionsOf(given: GivenSettings): TranslatedSettings {
   const options: EtcdMemberOptions = {
     bootstrap: {
       name: flags.text('name'),
-      dataDir: flags.text('data-dir'),
+      dataDir,
       initialCluster: flags.text('initial-cluster'),
       initialClusterToken: flags.text('initial-cluster-token'),
       initialAdvertisePeerUrls: flags.text('initial-advertise-peer-urls'),

@@ -18,3 +18,13 @@ export function positive(flags: GoFlags, name: string): number {
   if (value === 0) throw new CommandError(`--${name} must be above 0.`);
   return value;
 }
+
+/** A value as one of keelson's parsers reads it. Its error names the flag. */
+export function parsed<T>(flags: GoFlags, name: string, parse: (text: string) => T): T | undefined {
+  const text = flags.text(name);
+  try {
+    return text === undefined ? undefined : parse(text);
+  } catch (error) {
+    throw new CommandError(`Invalid --${name} "${text}". ${(error as Error).message}`);
+  }
+}

@@ -13,7 +13,6 @@ import {
   SLOW_SETTINGS,
 } from '../../../setup/settings/store-settings';
 import { apiOptionGroups } from '../../flags/api-flags';
-import { localPath } from '../../flags/parsers';
 import { flagsOf } from '../../flags/setting-flags';
 import { addOptionGroups } from '../../output/help';
 
@@ -29,7 +28,6 @@ export function registerServe(program: Command): void {
     .requiredOption(
       '--data-dir <dir>',
       "this machine's bundle from keelson init; also holds its data",
-      localPath,
     )
     .action(async (flags: MachineOptions) => {
       const { runServe } = require('./serve') as typeof import('./serve');

@@ -3,7 +3,7 @@ import { Option, type Command } from 'commander';
 import { CommandError } from '../../../base/failure';
 import { outputOption, storeUserOptions } from '../../flags/flags';
 import { machineApiOptions, membersOption } from '../../flags/machine-flags';
-import { localPath, replicaCount, wholeNumber } from '../../flags/parsers';
+import { replicaCount, wholeNumber } from '../../flags/parsers';
 import { etcdutlOptions } from './etcdutl-flags';
 import type { RestoreFlags } from './restore';
 import type { SalvageFlags } from './salvage';
@@ -106,7 +106,6 @@ function registerRestore(snapshot: Command): void {
     .option(
       '--data-dir <dir>',
       'new data directory; must be empty or not exist (default for one member: NAME.etcd)',
-      localPath,
     )
     .option(
       '--replicas <n>',

@@ -6,6 +6,7 @@ import t, { type Test } from 'tap';
 import { apiFileSummary } from '../../../supervisor/api-file-summary';
 import { planBackups } from '../../../backup/schedule/backup-plan';
 import { pathProblem } from '../../../base/arguments/paths';
+import { flagName } from '../../../base/arguments/settings';
 import type { ClusterOptions } from '../../../setup/settings/cluster-options';
 import { checkProcessOptions } from '../../../supervisor/preparation';
 import { SETTINGS_FILE } from '../../../setup/data-dir/settings-file';
@@ -108,6 +109,9 @@ t.test('each start warns of a protection that the file turns off', (t) => {
     t.strictSame(start('--apiservers=0').warnings, [], 'no API is served');
     t.strictSame(start(`--forget=${flag}`).warnings, []);
   }
+  write({ 'disable-admission-plugins': 'PodSecurity' });
+  start('--disable-admission-plugins=');
+  t.strictSame(start().warnings, [], 'a flag that turns it on again is remembered');
   write({ 'authorization-mode': 'AlwaysAllow' });
   t.strictSame(start('--authorization-mode=RBAC').warnings, [], 'a flag overrides the file');
   t.end();
@@ -132,11 +136,92 @@ t.test('a plain restart keeps whatever may deny a user', (t) => {
   t.end();
 });
 
-t.test('a plain restart keeps the file of Pod Security', (t) => {
+/**
+ * Each setting with values that one start may have, by what a start without it would allow.
+ * Settings that are forgotten must not matter afterwards, or have a default that allows less.
+ */
+const KEPT = {
+  'lets in a user who was denied': [
+    '--authorization-mode=Webhook,RBAC --anonymous-auth=false --authentication-config=/a',
+    '--oidc-issuer-url=https://a --oidc-client-id=a --oidc-ca-file=/a --oidc-signing-algs=ES256',
+    '--oidc-username-claim=a --oidc-username-prefix=a --oidc-groups-claim=a --oidc-groups-prefix=a',
+    '--oidc-required-claim=a=b --authentication-token-webhook-config-file=/a',
+    '--authentication-token-webhook-version=v1 --authentication-token-webhook-cache-ttl=0s',
+    '--authorization-webhook-config-file=/a --authorization-webhook-version=v1',
+    '--authorization-webhook-cache-authorized-ttl=0s',
+    '--authorization-webhook-cache-unauthorized-ttl=1h',
+  ],
+  'opens a port on a more public address, which is the default or in the file': [
+    '--listen=10.0.0.1:1 --api-listen=127.0.0.1:2 --bind-address=::1 --metrics-listen=localhost:3',
+  ],
+  'admits a write that was rejected': [
+    '--enable-admission-plugins=A --admission-control-config-file=/a --feature-gates=A=false',
+    '--service-address=a/b=c:1 --service-cluster-ip-range=10.0.0.0/24 --quota-bytes=1MiB',
+    '--enable-priority-and-fairness=true',
+  ],
+  'stores in plain text, or without a record': [
+    '--encryption-provider-config=/a --audit-log-path=/a --audit-policy-file=/a',
+    '--log-level=debug --log-format=json',
+    '--warning-apply-duration=1ms --warning-unary-request-duration=1ms',
+  ],
+  'deletes what was kept, or keeps what was deleted': [
+    '--compaction-keep-revisions=9 --auto-compaction-mode=revision --auto-compaction-retention=0',
+    '--undelete-retention=0 --retained-log-bytes=0 --controllers=-a',
+    '--audit-log-maxsize=900 --audit-log-maxbackup=1',
+  ],
+  'takes away what clients rely on': [
+    '--apiservers=1 --port=1 --tls-san=a --profile=fast --self-heal',
+    '--watch-progress-notify-interval=1s --workloads --cert-manager',
+    '--nodes=1 --node-cpu=1 --node-memory=1Gi --node-pods=1',
+  ],
+};
+const FORGOTTEN = {
+  'closes a port': [
+    '--bind-address=0.0.0.0 --metrics-listen=0.0.0.0:1 --listen=0.0.0.0:2 --api-listen=[::]:3',
+    '--bind-address=10.0.0.1 --metrics-listen=10.0.0.1:1',
+  ],
+  'shuts out a user': ['--token-file=/a --authorization-mode=AlwaysAllow --anonymous-auth=true'],
+  'turns a protection on': [
+    '--enable-faults --disable-admission-plugins=A --skip-simulated-webhooks --allow-undecodable',
+    '--enable-priority-and-fairness=false',
+  ],
+  'nothing, since the data records it': ['--replicas=1 --kubernetes-version=1.33'],
+  'ends a step of a migration, or is rejected by cluster.json': [
+    '--apiservers=0 --storage=etcd --etcd-servers=https://a:1',
+    '--etcd-cafile=/a --etcd-certfile=/a --etcd-keyfile=/a',
+  ],
+  'writes the kubeconfig to the private data directory': ['--kubeconfig=/a'],
+};
+
+t.test('a plain restart keeps a setting unless forgetting it allows nothing', (t) => {
+  const wordsIn = (table: object) => Object.values(table).flat().join(' ').split(' ');
   for (const command of ['up', 'serve'] as const) {
-    const { start } = open(t, command);
-    start('--admission-control-config-file=/etc/admission.yaml');
-    t.has(start('--no-encryption').options, { admissionControlConfigFile: '/etc/admission.yaml' });
+    const { file, start } = open(t, command);
+    const flags = Object.keys(STORABLE[command]).map((name) => `--${flagName(name)}`);
+    const flagOf = (word: string) => word.split('=')[0]!;
+    const [kept, forgotten] = [KEPT, FORGOTTEN].map((table) =>
+      wordsIn(table).filter((word) => flags.includes(flagOf(word))),
+    ) as [string[], string[]];
+    const judged = new Set([...kept, ...forgotten].map(flagOf));
+    t.strictSame([...new Set(flags).difference(judged)], [], 'a new setting needs a row');
+    const plain = start().options;
+    for (const word of forgotten) {
+      start(word);
+      t.strictSame(start().options, plain, word);
+    }
+    const { options } = start(...kept);
+    const stored = (JSON.parse(readFileSync(file, 'utf8')) as { flags: object }).flags;
+    t.same(
+      Object.keys(stored)
+        .map((flag) => `--${flag}`)
+        .sort(),
+      kept.map(flagOf).sort(),
+    );
+    t.strictSame(start().options, options);
+    for (const word of forgotten) {
+      start(word);
+      t.strictSame(start().options, options, `${word} replaces nothing that is kept`);
+    }
   }
   t.end();
 });
@@ -222,6 +307,8 @@ t.test('a mistake in the file stops the start', (t) => {
     [{ 'audit-log-path': '~/audit.log' }, 'No shell has expanded ~'],
     [{ 'token-file': '$HOME/tokens' }, 'No shell has expanded .HOME'],
     [{ 'token-file': '${HOME}/tokens' }, 'No shell has expanded'],
+    [{ 'token-file': '~alice/tokens' }, 'No shell has expanded ~alice'],
+    [{ 'token-file': '%APPDATA%\\tokens' }, 'No shell has expanded %APPDATA%'],
     [{ 'audit-log-path': 's3://bucket/log' }, 'Must be a local path'],
     [{ port: null }, 'Must be a single value'],
   ] as const) {
@@ -255,10 +342,20 @@ t.test('a mistake in the file stops the start', (t) => {
 
 t.test('a path may hold any character that no shell or URL explains', (t) => {
   const { dataDir, start, write } = open(t);
-  for (const path of ['./~/a', './$HOME', 'a~/b$c', '~$draft', 'a:b/c', '$', '/s3://a', '2:/a']) {
+  for (const path of [
+    './~/a',
+    './$HOME',
+    'a~/b$c',
+    '~$draft',
+    'a:b/c',
+    '~a',
+    '50%/a',
+    '$',
+    '/s3://a',
+    '2:/a',
+  ]) {
     write({ 'token-file': path });
     t.has(start().options, { tokenFile: resolve(dataDir, path) });
-    t.has(start(`--token-file=${path}`).options, { tokenFile: path });
   }
   t.equal(pathProblem('C://data'), undefined, 'a drive of Windows');
   t.equal(pathProblem('~'), 'No shell has expanded ~. Write the whole path, or ./~ for that name.');

@@ -1,6 +1,6 @@
 /** Which settings `keelson-settings.json` can hold, and which of them a flag puts there. */
 import type { Settings } from '../../../base/arguments/settings';
-import { parseAddress } from '../../../base/node';
+import { formatAddress, isLoopback, parseAddress } from '../../../base/node';
 import { isWildcard } from '../../../setup/settings/cluster-options';
 import {
   LOG_SETTINGS,
@@ -62,6 +62,10 @@ export function isRemembered(name: string, value: unknown): boolean {
   if (name === 'listen' || name === 'apiListen') {
     return !isWildcard(parseAddress(String(value))?.host ?? '::');
   }
+  // These three may take back what the file has opened, which a plain restart must not open again.
+  if (name === 'bindAddress') return isLoopback(formatAddress({ host: String(value), port: 0 }));
+  if (name === 'metricsListen') return isLoopback(String(value));
+  if (name === 'disableAdmissionPlugins') return Array.isArray(value) && value.length === 0;
   if (name === 'anonymousAuth') return value === false;
   if (name === 'enablePriorityAndFairness') return value === true;
   return REMEMBERED.has(name);

@@ -10,7 +10,7 @@ import {
   isRecord,
   oneOf,
   required,
-  STRING,
+  PATH,
   type Rule,
 } from '../../../base/arguments/check-fields';
 import type { Logger } from '../../../base/ports/logger';
@@ -82,7 +82,7 @@ const POSITIVE_INTEGER: Rule = {
 export const MEMBER_RULES: Readonly<Record<keyof StartRaftNodeOptions, Rule>> = {
   id: required(NAME),
   members: required({ expected: 'an object of "host:port" by id', accepts: isOptions }),
-  directory: required(STRING),
+  directory: required(PATH),
   apply: SYNCHRONOUS,
   snapshot: SYNCHRONOUS,
   restore: SYNCHRONOUS,

@@ -17,6 +17,8 @@ t.test('bad options are rejected by name', (t) => {
     [{ dataDir: 'a', user: 'eve', password: 1234 }, /"password" must be a string$/],
     [{ dataDir: 'a', requestTimeoutMs: '5s' }, /positive number/],
     ['.keelson', /expected an object of options/],
+    [{ dataDir: '~/a' }, /"dataDir" is '~.a'. No shell has expanded ~/],
+    [{ endpoints, followMembers: 'no' }, /"followMembers" must be true or false/],
     [{ dataDir: 7 }, /"dataDir" must be a non-empty string/],
     [{ endpoints, insecurePlaintext: 'true' }, /"insecurePlaintext" must be true or false/],
     [{ endpoints, key: '-----BEGIN PRIVATE KEY-----' }, /"key" must be the path .* content$/],

@@ -3,6 +3,7 @@ import {
   BOOLEAN,
   checkFields,
   isRecord,
+  PATH,
   STRING,
   type Rule,
 } from '../../../base/arguments/check-fields';
@@ -51,15 +52,15 @@ export interface ConnectStoreOptions {
 }
 
 const OPTION_RULES: Record<keyof ConnectStoreOptions, Rule> = {
-  dataDir: STRING,
+  dataDir: PATH,
   endpoints: {
     expected: 'a non-empty array of "host:port"',
     accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(isAddress),
   },
   followMembers: BOOLEAN,
-  ca: STRING,
-  cert: STRING,
-  key: STRING,
+  ca: PATH,
+  cert: PATH,
+  key: PATH,
   peerName: STRING,
   user: STRING,
   password: STRING,

@@ -1,5 +1,5 @@
 /** The client of a store that this program runs, which it owns. */
-import { checkArgument, checkFields, SIGNAL, STRING } from '../../../base/arguments/check-fields';
+import { checkArgument, checkFields, PATH, SIGNAL } from '../../../base/arguments/check-fields';
 import { explainDenial, throwExplained } from '../../../base/node/disk/denial';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { delay, type Clock } from '../../../base/ports/clock';
@@ -95,7 +95,7 @@ export class OpenedStore extends StoreClient {
     readonly bytes: number;
     readonly kept?: string;
   }> {
-    checkArgument('saveSnapshot', 'path', path, STRING);
+    checkArgument('saveSnapshot', 'path', path, PATH);
     checkFields('saveSnapshot', options, { signal: SIGNAL });
     // Unlike the download, a read waits for a host or a leader, and fails if the store is closed.
     await this.currentRevision(options);

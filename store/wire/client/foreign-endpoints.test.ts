@@ -82,11 +82,18 @@ for (const [how, network] of [
     first.process.kill();
 
     const stranger = await serve(OTHER);
-    await t.rejects(world.run(inDoubt), { code: 'STORE_TIMEOUT', outcome: 'unknown', retriable: false });
+    await t.rejects(world.run(inDoubt), {
+      code: 'STORE_TIMEOUT',
+      outcome: 'unknown',
+      retriable: false,
+    });
     const final = { code: 'STORE_UNREACHABLE', retriable: false, message: /create a new client/ };
     await t.rejects(put(), { ...final, outcome: 'none' });
     await t.rejects(world.run(client.currentRevision()), final);
-    await t.rejects(world.run(server.currentRevision()), { code: 'STORE_UNREACHABLE', retriable: true });
+    await t.rejects(world.run(server.currentRevision()), {
+      code: 'STORE_UNREACHABLE',
+      retriable: true,
+    });
 
     stranger.process.kill();
     await t.rejects(put(), { code: 'STORE_UNREACHABLE', retriable: true }, 'an outage');

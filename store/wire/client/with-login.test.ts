@@ -27,7 +27,10 @@ const revision = 1 as Revision;
 type Call = (kv: AbortableKvClient, address: string) => Promise<unknown>;
 
 /** A new call needs a row. `takeTurn` uses only a connection that another call has opened. */
-const CALLS: Record<Exclude<keyof AbortableKvClient, 'close' | 'takeTurn' | 'isFollowing'>, Call> = {
+const CALLS: Record<
+  Exclude<keyof AbortableKvClient, 'close' | 'takeTurn' | 'isFollowing'>,
+  Call
+> = {
   get: (kv) => kv.get(key),
   list: (kv) => kv.list(range),
   count: (kv) => kv.count(range),

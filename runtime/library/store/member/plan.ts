@@ -8,6 +8,7 @@ import {
   isOptions,
   POSITIVE,
   SIGNAL,
+  PATH,
   STRING,
   type Rule,
 } from '../../../../base/arguments/check-fields';
@@ -78,7 +79,7 @@ const IF_LEFT_OUT = {
 };
 
 const RULES: Readonly<Record<keyof DurableOptions, Rule>> = {
-  directory: STRING,
+  directory: PATH,
   shared: BOOLEAN,
   id: NAME,
   members: { ...MEMBER_RULES.members, isRequired: false },

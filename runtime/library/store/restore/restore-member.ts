@@ -1,7 +1,7 @@
 /** `restoreStore`, on the program's side of the thread that does the work. */
 import { resolve } from 'node:path';
 import { types } from 'node:util';
-import { checkArgument, checkFields, STRING } from '../../../../base/arguments/check-fields';
+import { checkArgument, checkFields, PATH } from '../../../../base/arguments/check-fields';
 import { onAbort } from '../../../../base/async/abortable';
 import { KeelsonError } from '../../../../base/error';
 import { libraryLogger } from '../../../../base/node/log/library-logger';
@@ -56,7 +56,7 @@ export async function restoreMember(
 }
 
 function taskOf(path: string, options: DurableOptions, given: RestoreStoreOptions): RestoreTask {
-  checkArgument(CALLER, 'path', path, STRING);
+  checkArgument(CALLER, 'path', path, PATH);
   const checked = checkOptions(options, CALLER);
   checkFields(CALLER, given, RULES);
   const { id = SOLE_ID, members, cluster = DEFAULT_CLUSTER } = options;
