@@ -380,8 +380,8 @@ t.test('no response leaves before its event is written', async (t) => {
   isDropping = false;
 
   const hung = Promise.withResolvers<boolean>();
-  const waiting = Promise.withResolvers<void>();
-  onWait = () => (waiting.resolve(), hung.promise);
+  const waiting = Promise.withResolvers<true>();
+  onWait = () => (waiting.resolve(true), hung.promise);
   const late = api.post(`${CM}?timeout=1s`, { metadata: { name: 'new' } });
   await waiting.promise;
   api.clock.advance(1_000);

@@ -60,7 +60,7 @@ t.test('the libraries check their paths before they write', async (t) => {
     () => startCluster({ dataDir: directory }),
   ]) {
     const expected = { name: 'TypeError', message: /No shell has expanded .HOME/ };
-    await t.rejects(async () => void (await call()), expected, String(call));
+    await t.rejects(Promise.try<unknown, []>(call), expected, String(call));
   }
   t.strictSame(readdirSync('.'), []);
 });

@@ -87,14 +87,14 @@ t.test('lines wait within a bound while the audit log is replaced', async (t) =>
   const log = openAuditLog(options, { clock: new ManualClock(), logger: nullLogger })!;
   const line = 'x'.repeat(14 * 2 ** 20);
   const lines = ['being written', line, line, line, line, line];
-  const outcomes = lines.map((each) => (!log.write(each) ? 'dropped' : log.isBehind?.()));
+  const outcomes = lines.map((each) => (!log.write(each) ? 'dropped' : log.isBehind()));
   t.same(outcomes, [false, false, true, true, true, 'dropped']);
   t.equal(readdirSync(directory).length, 2, 'no request has waited for the disk');
   await log.close();
   // The name is free for a moment during each rotation.
   const text = () => readFile(auditLogPath, 'latin1').catch(() => '');
   await pollUntil(async () => (await text()).includes('dropped'));
-  t.equal(log.isBehind?.(), false);
+  t.equal(log.isBehind(), false);
 });
 
 t.test('the audit log goes on under its name, whatever others do to the file', async (t) => {
@@ -175,7 +175,7 @@ t.test(
         clock.advance(1_000);
         await pollUntil(() => clock.pending > 0);
       }
-      t.match(log.problem?.(), /EFBIG.*requests are rejected/);
+      t.match(log.problem(), /EFBIG.*requests are rejected/);
       t.same(errors, ['cannot write the audit log: audited requests fail']);
       t.throws(() => log.throwIfFailing(), /Cannot write the audit log .*EFBIG.*make room/);
       if (remedy === 'none') {
@@ -192,7 +192,7 @@ t.test(
       const before = remedy === 'room' ? 'first\n' : '';
       const text = readFileSync(auditLogPath, 'utf8').replaceAll('\0', '');
       t.equal(text, `${before}second\nthird\n`, remedy);
-      t.equal(log.problem?.(), undefined);
+      t.equal(log.problem(), undefined);
     }
   },
 );

@@ -328,25 +328,6 @@ t.test('withLock rejects if another client ends its lock, but not if it does so'
   }
 });
 
-t.test('after a plain close, withLock rejects unless it has released its lock', async (t) => {
-  const { connect, run } = await startReplicas('left');
-  const { store, kv } = connect();
-  const closed = { code: 'STORE_STOPPED', retriable: false };
-  const released = store.withLock('released', async (lock) => {
-    await lock.release();
-    const checking = store.withLock('checking', async () => {
-      const held = Promise.withResolvers<void>();
-      const inner = store.withLock('inner', ({ signal }) => (held.resolve(), whenAborted(signal)));
-      await held.promise;
-      const get = kv.get.bind(kv);
-      kv.get = (...given) => (store.close(), get(...given));
-      void t.rejects(inner, closed, 'closed under the callback');
-    });
-    await t.rejects(checking, { ...closed, message: /did not confirm/ }, 'closed after it');
-  });
-  await t.resolves(run(released));
-});
-
 const SEEDS = isLongRun ? 30 : 1;
 for (let seed = 0; seed < SEEDS; seed++) {
   t.test(`holders never overlap under leader kills and partitions, seed ${seed}`, async (t) => {

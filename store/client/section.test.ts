@@ -1,5 +1,6 @@
 /** Whether `withLock` and Web Locks report a loss that the holder has not heard of yet. */
 import t from 'tap';
+import { whenAborted } from '../../base/async/abortable';
 import { delay } from '../../base/ports/clock';
 import { storeError } from '../errors';
 import { leaseIdOf } from '../lock';
@@ -193,4 +194,26 @@ t.test('a slow read shows a loss, unless the lease may have expired first', asyn
     });
     await t.rejects(run(holding), LOST);
   }
+});
+
+t.test('after a plain close, withLock rejects unless it has released its lock', async (t) => {
+  const { connect, run } = await startReplicas('left');
+  const { store, kv } = connect();
+  const closed = { code: 'STORE_STOPPED', retriable: false };
+  const released = store.withLock('released', async (lock) => {
+    await lock.release();
+    const checking = store.withLock('checking', async () => {
+      const held = Promise.withResolvers<true>();
+      const inner = store.withLock(
+        'inner',
+        ({ signal }) => (held.resolve(true), whenAborted(signal)),
+      );
+      await held.promise;
+      const get = kv.get.bind(kv);
+      kv.get = (...given) => (store.close(), get(...given));
+      void t.rejects(inner, closed, 'closed under the callback');
+    });
+    await t.rejects(checking, { ...closed, message: /did not confirm/ }, 'closed after it');
+  });
+  await t.resolves(run(released));
 });

@@ -99,7 +99,7 @@ async function logged(
 const NOT_HANDLED = 'the request was not handled';
 const WITHHELD = 'the response is withheld, but the request may have taken effect';
 
-/** These show what is wrong with the log, so they do not depend on it. */
+/** Probes and metrics show what is wrong with the log, so they do not depend on it. */
 function isExempt({ info: { path } }: RequestContext): boolean {
   return isProbe(path) || path === '/metrics';
 }

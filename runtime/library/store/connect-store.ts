@@ -27,7 +27,7 @@ export interface ConnectStoreOptions {
   readonly endpoints?: readonly string[];
   /**
    * Whether to dial the addresses that the members advertise, and so follow changes of membership.
-   * Default: yes, unless an endpoint is a proxy, a load balancer or a name that no member advertises.
+   * Default: yes, unless an endpoint is a proxy, or a name that no member advertises.
    */
   readonly followMembers?: boolean;
   /** The path of the CA certificate that verifies the replicas. */

@@ -204,7 +204,7 @@ t.test('a second restore of a backup repeats no cluster ID or revision', async (
   const [second] = await restoreAll();
   t.ok((await second!.put('key', 'second')).revision > revision);
   await second!.put('key', 'third');
-  await t.rejects(client.get('key'), /belongs to cluster/);
+  await t.rejects(client.get('key'), { message: /belongs to cluster/, retriable: false });
   client.close();
   t.notMatch(await next, { kind: 'put' }, 'the watch does not resume');
 });

@@ -12,7 +12,7 @@ export class ForeignEndpoints {
   readonly #clock: Clock;
   /** Since when each of them has belonged to another cluster. */
   readonly #sinceMs = new Map<string, number>();
-  /** Those that have shown a replacement, and have not failed in another way since. */
+  /** The endpoints that have shown a replacement, and have not failed in another way since. */
   #proofs = new Set<string>();
 
   constructor(clock: Clock) {

@@ -68,7 +68,7 @@ export class MemberFollowing {
   }
 }
 
-/** A member that has not announced its client URLs yet may well be at the address that was asked. */
+/** A member that has not announced its client URLs yet may be at the address that was asked. */
 function isFromMember(response: MemberList | undefined, { members }: MemberList): boolean {
   const member = members.find(({ memberId }) => memberId === response?.memberId);
   return member !== undefined && addressesOf(member).length > 0;
