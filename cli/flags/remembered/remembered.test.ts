@@ -309,6 +309,7 @@ t.test('a mistake in the file stops the start', (t) => {
     [{ 'token-file': '${HOME}/tokens' }, 'No shell has expanded'],
     [{ 'token-file': '~alice/tokens' }, 'No shell has expanded ~alice'],
     [{ 'token-file': '%APPDATA%\\tokens' }, 'No shell has expanded %APPDATA%'],
+    [{ 'audit-log-path': ' /var/log/audit' }, 'Must not start with a space'],
     [{ 'audit-log-path': 's3://bucket/log' }, 'Must be a local path'],
     [{ port: null }, 'Must be a single value'],
   ] as const) {
@@ -349,6 +350,7 @@ t.test('a path may hold any character that no shell or URL explains', (t) => {
     '~$draft',
     'a:b/c',
     '~a',
+    ' a',
     '50%/a',
     '$',
     '/s3://a',
