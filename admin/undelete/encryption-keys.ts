@@ -2,8 +2,9 @@
  * Finds the objects that the API servers may be unable to decrypt. One such object fails every list
  * of its resource, and the next start of a server.
  *
- * The store does not know the servers' configuration, which can differ for each resource. But they
- * must be able to read what exists, so a stored object of the same resource vouches for its key.
+ * The store does not know the servers' configuration, which can differ for each resource. But it
+ * shows a completed rotation: no object of the resource has the key any more, and one was written
+ * later in another form. Only that skips an object.
  */
 import { bytesId } from '../../base/encoding/bytes';
 import type { KeyRange, KeyValue, Kv } from '../../store';
@@ -29,17 +30,28 @@ export interface KeyTrust {
   readonly isForeign: boolean;
 }
 
+/** What a resource's stored objects say about a form. */
+interface Usage {
+  readonly isInUse: boolean;
+  /** If it is not in use: the revision of the latest object, or 0 without any. */
+  readonly replacedAt: number;
+}
+
+const NO_OBJECTS: Usage = { isInUse: false, replacedAt: 0 };
+
 /** Judges the keys of a plan's objects. */
 export class EncryptionKeys {
   /** The names of the keys that some object was skipped for. */
   readonly unknown = new Set<string>();
   /** The names of the keys that the other encrypted objects need. */
   readonly needed = new Set<string>();
+  /** The names of the admitted keys that neither the user nor a stored object vouches for. */
+  readonly unconfirmed = new Set<string>();
   readonly #kv: Pick<Kv, 'list'>;
   readonly #scope: Scope;
   readonly #trust: KeyTrust;
   /** By resource and prefix. */
-  readonly #isInUse = new Map<string, boolean>();
+  readonly #usages = new Map<string, Usage>();
 
   constructor(kv: Pick<Kv, 'list'>, scope: Scope, trust: KeyTrust) {
     this.#kv = kv;
@@ -47,27 +59,34 @@ export class EncryptionKeys {
     this.#trust = trust;
   }
 
-  /** Whether there is reason to think that the servers can read a pair. */
-  async admit(pair: Pair): Promise<boolean> {
+  /** Whether a pair that was stored at `writtenAt` may return. */
+  async admit(pair: Pair, writtenAt: number): Promise<boolean> {
     const { prefix, name } = formOf(pair);
-    if (prefix === '' && metadataOf(this.#scope, pair) === undefined) return true;
-    const isKnown = this.#trust.names.includes(name) || (await this.#isVouched(pair.key, prefix));
-    if (!isKnown) this.unknown.add(name);
-    else if (prefix !== '') this.needed.add(name);
-    return isKnown;
+    const isPlain = prefix === '';
+    if (isPlain && metadataOf(this.#scope, pair) === undefined) return true;
+    if (!this.#trust.names.includes(name)) {
+      const { isInUse, replacedAt } = await this.#usageOf(pair.key, prefix);
+      // Another cluster's keys are not this one's, and its revisions cannot be compared.
+      const isLeft = this.#trust.isForeign ? !isPlain || replacedAt > 0 : replacedAt > writtenAt;
+      if (isLeft) {
+        this.unknown.add(name);
+        return false;
+      }
+      if (!isInUse && (!isPlain || replacedAt > 0)) this.unconfirmed.add(name);
+    }
+    if (!isPlain) this.needed.add(name);
+    return true;
   }
 
-  async #isVouched(key: Uint8Array, prefix: string): Promise<boolean> {
-    if (prefix !== '' && this.#trust.isForeign) return false;
+  async #usageOf(key: Uint8Array, prefix: string): Promise<Usage> {
     const range = resourceRange(this.#scope, key) ?? this.#scope.range;
     const id = `${bytesId(range.start)} ${prefix}`;
-    // Without an object to compare with, plain text is likely to be readable, and a key is not.
-    const isInUse =
-      this.#isInUse.get(id) ??
-      (await unlessForbidden(hasPrefix(this.#kv, range, prefix))) ??
-      prefix === '';
-    this.#isInUse.set(id, isInUse);
-    return isInUse;
+    const usage =
+      this.#usages.get(id) ??
+      (await unlessForbidden(readUsage(this.#kv, range, prefix))) ??
+      NO_OBJECTS;
+    this.#usages.set(id, usage);
+    return usage;
   }
 }
 
@@ -78,16 +97,11 @@ function formOf({ value }: Pair): { readonly prefix: string; readonly name: stri
   return { prefix, name };
 }
 
-/** Whether some value of a range has this prefix. Undefined if the range is empty. */
-async function hasPrefix(
-  kv: Pick<Kv, 'list'>,
-  range: KeyRange,
-  prefix: string,
-): Promise<boolean | undefined> {
-  let found: boolean | undefined;
+async function readUsage(kv: Pick<Kv, 'list'>, range: KeyRange, prefix: string): Promise<Usage> {
+  let replacedAt = 0;
   for await (const pair of iterateRange(kv, range, { pageSize: PAGE_SIZE })) {
-    found = formOf(pair).prefix === prefix;
-    if (found) break;
+    if (formOf(pair).prefix === prefix) return { isInUse: true, replacedAt: 0 };
+    replacedAt = Math.max(replacedAt, pair.modRevision);
   }
-  return found;
+  return { isInUse: false, replacedAt };
 }

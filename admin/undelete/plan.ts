@@ -54,7 +54,7 @@ export interface Plan {
   readonly count: number;
   readonly hasOwners: boolean;
   readonly crdVersions: Pick<CrdVersions, 'removed' | 'unlisted'>;
-  readonly encryptionKeys: Pick<EncryptionKeys, 'unknown' | 'needed'>;
+  readonly encryptionKeys: Pick<EncryptionKeys, 'unknown' | 'needed' | 'unconfirmed'>;
   readonly absentParents: readonly AbsentParent[];
   /** A further `check` takes more Services out of the writes. */
   readonly services: Pick<ServiceAddresses, 'check' | 'conflicts' | 'isUnchecked'>;
@@ -81,14 +81,16 @@ export async function makePlan(
   let count = 0;
   for await (const batch of batchesOf(versions, options.tuning)) {
     const judged = batch.map(async (each) => [each, await options.judge(each)] as const);
-    for (const [{ key, createRevision, isLate }, judgement] of await Promise.all(judged)) {
+    for (const [{ key, createRevision, modRevision, isLate }, judgement] of await Promise.all(
+      judged,
+    )) {
       if ('skip' in judgement) {
         report(judgement.skip, key, judgement.isLoss);
         continue;
       }
       const { write, isOlder } = judgement;
       lacksParent &&= !isParent(scope, write);
-      if (!(await encryptionKeys.admit(write))) {
+      if (!(await encryptionKeys.admit(write, modRevision))) {
         report('keyUnknown', key, true);
         continue;
       }

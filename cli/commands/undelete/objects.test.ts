@@ -103,35 +103,58 @@ t.test('a skipped object that a finalizer holds leaves the other counts alone', 
 const SECRET = '/registry/secrets/shop/login';
 const sealed = (name: string, provider = 'aescbc') => `k8s:enc:${provider}:v1:${name}:bytes:`;
 
-t.test('an object whose key may be gone is written only if the user names the key', async (t) => {
-  const other = '/registry/secrets/default/other';
-  for (const [value, name, liveKey, live] of [
-    [sealed('old'), 'old', other, sealed('new')],
-    [sealed('old'), 'old', other, sealed('old', 'aesgcm')],
-    [sealed('old'), 'old', '/registry/configmaps/default/other', sealed('old')],
-    [object('uid'), 'identity', other, sealed('new')],
+t.test(
+  'an object whose key was rotated away is written only if the user names the key',
+  async (t) => {
+    const other = '/registry/secrets/default/other';
+    for (const [value, name, live] of [
+      [sealed('old'), 'old', sealed('new')],
+      [sealed('old'), 'old', sealed('old', 'aesgcm')],
+      [object('uid'), 'identity', sealed('new')],
+    ] as const) {
+      const s = await open(t);
+      await s.put('/registry/configmaps/default/other', value);
+      await s.put(other, value);
+      await s.put(SECRET, value);
+      await s.put(other, live);
+      await s.remove(SECRET);
+      await s.put(NEW, device('v2')).then(() => s.remove(NEW));
+      const report = await s.run({ ...ALL, encryptionKey: ['new'] });
+      t.has(report.plan, { keyUnknown: { keys: [SECRET] }, create: { count: 1, keys: [NEW] } });
+      t.match(report, { failure: '1 key did not return', missing: { count: 1 } });
+      t.match(s.lines.join('\n'), `repeat the command with --encryption-key ${name}.`);
+      t.strictSame([await s.read(SECRET), await s.read(NEW)], ['-', device('v2')]);
+      t.notOk((await s.run({ ...ALL, encryptionKey: [name] })).failure);
+      t.equal(await s.read(SECRET), value);
+    }
+  },
+);
+
+t.test('without a rotation after it, an object returns, with a warning', async (t) => {
+  for (const [what, value, earlier, need] of [
+    ['all Secrets were deleted', sealed('one'), undefined, 'the key one'],
+    ['encryption was just turned on', sealed('one'), object('uid'), 'the key one'],
+    ['a rotation has just begun', sealed('new'), sealed('old'), 'the key new'],
+    ['encryption was just turned off', object('uid'), sealed('old'), 'the provider identity'],
   ] as const) {
     const s = await open(t);
-    await s.put(liveKey, live);
+    if (earlier !== undefined) await s.put('/registry/secrets/default/other', earlier);
     await s.put(SECRET, value).then(() => s.remove(SECRET));
-    await s.put(NEW, device('v2')).then(() => s.remove(NEW));
-    const report = await s.run({ ...ALL, encryptionKey: ['new'] });
-    t.has(report.plan, { keyUnknown: { keys: [SECRET] }, create: { count: 1, keys: [NEW] } });
-    t.match(report, { failure: '1 key did not return', missing: { count: 1 } });
-    t.match(s.lines.join('\n'), `repeat the command with --encryption-key ${name}.`);
-    t.strictSame([await s.read(SECRET), await s.read(NEW)], ['-', device('v2')]);
-    t.notOk((await s.run({ ...ALL, encryptionKey: [name] })).failure);
-    t.equal(await s.read(SECRET), value);
+    await s.put('/registry/configmaps/default/later', object('later'));
+    t.notOk((await s.run(ALL)).failure, what);
+    t.equal(await s.read(SECRET), value, what);
+    t.match(s.lines.join('\n'), `Some objects need ${need}, which no stored object`, what);
   }
 });
 
 t.test('a stored object of the same resource vouches for its key', async (t) => {
   const s = await open(t);
-  await s.put('/registry/secrets/a/first', sealed('new'));
   await s.put('/registry/secrets/z/last', sealed('old'));
   await s.put(SECRET, sealed('old')).then(() => s.remove(SECRET));
+  await s.put('/registry/secrets/a/first', sealed('new'));
   t.has(await s.run(ALL), { failure: undefined, encryptionKeys: ['old'] });
   t.match(s.lines.join('\n'), 'Encryption keys that this plan needs: old');
+  t.notMatch(s.lines.join('\n'), 'no stored object');
   t.equal(await s.read(SECRET), sealed('old'));
 });
 

@@ -40,6 +40,7 @@ export function warningsOf({ proposal, plan, outcome }: Planned): string[] {
     );
   }
   for (const name of plan.encryptionKeys.unknown) warnings.push(unknownKeyText(name));
+  for (const name of plan.encryptionKeys.unconfirmed) warnings.push(unconfirmedKeyText(name));
   for (const parent of plan.absentParents) warnings.push(absentParentText(parent));
   if (outcome.plan.service !== undefined) warnings.push(SERVICE_WARNING);
   if (plan.services.isUnchecked) warnings.push(UNCHECKED_SERVICES);
@@ -69,6 +70,14 @@ function unknownKeyText(name: string): string {
     `Some objects ${cause}. One that cannot be read takes the servers down. Make sure that their ` +
     `--encryption-provider-config gives ${need}, and repeat the command with --encryption-key ` +
     `${quoteForShell(name)}.`
+  );
+}
+
+function unconfirmedKeyText(name: string): string {
+  const need = name === IDENTITY ? 'the provider identity' : `the key ${name}`;
+  return (
+    `Some objects need ${need}, which no stored object of their resource uses. Make sure that ` +
+    'the API servers still have it, because an object that they cannot read makes them unready.'
   );
 }
 
