@@ -29,10 +29,7 @@ export interface PodRuntime {
 export interface ImageStore {
   /** Whether an image that is neither loaded nor mapped fails to pull, or else is simulated. */
   readonly failsUnknown: boolean;
-  /**
-   * Whether an unknown image at least fails where it was surely meant to be loaded: its
-   * `imagePullPolicy` is `Never`, or another version of it is loaded.
-   */
+  /** Whether an unknown image at least fails if its `imagePullPolicy` is `Never`. */
   readonly failsForgotten?: boolean;
   /**
    * Undefined unless images are pulled. Resolves with the image's size in bytes once it is loaded,

@@ -14,6 +14,7 @@ export interface CatalogOptions {
   readonly mappings: readonly Mapping[];
   readonly dir: ImageDir | undefined;
   readonly failsUnknown: boolean;
+  /** Whether the user loads images, and has not asked to simulate the others. */
   readonly failsForgotten?: boolean;
   /** Brings an image from its registry into the cache. */
   readonly pull?: ((image: string, signal: AbortSignal) => Promise<LoadedImage>) | undefined;
@@ -37,6 +38,8 @@ export class Catalog implements ImageStore {
   readonly #used = new Set<Mapping>();
   /** By image, the first container that had it. */
   readonly #simulated = new Map<string, string>();
+  /** The repositories of which some container has started. */
+  readonly #started = new Set<string>();
 
   constructor(options: CatalogOptions) {
     this.failsUnknown = options.failsUnknown;
@@ -86,7 +89,10 @@ export class Catalog implements ImageStore {
   /** Throws if the image is mapped only for other programs. */
   originOf(image: string, program: string | undefined): Origin {
     const origin = this.#find(image, program);
-    if (origin !== undefined) return origin;
+    if (origin !== undefined) {
+      this.#started.add(repositoryOf(fullName(image)));
+      return origin;
+    }
     const key = program === undefined ? image : `${image}#${program}`;
     throw new Error(`Image ${image} is mapped only for other programs. Add a mapping for ${key}.`);
   }
@@ -113,8 +119,21 @@ export class Catalog implements ImageStore {
   }
 
   noteSimulated(image: string, container: string): void {
-    if (this.#simulated.size >= SIMULATED_IMAGES_MAX || this.#simulated.has(image)) return;
-    this.#simulated.set(image, container);
+    if (this.#simulated.has(image)) return;
+    if (this.#simulated.size < SIMULATED_IMAGES_MAX || this.otherVersionOf(image) !== undefined) {
+      this.#simulated.set(image, container);
+    }
+  }
+
+  /** Sentences about each image that was simulated while no loaded tag of it ever ran. */
+  missedTags(): readonly string[] {
+    if (!this.failsForgotten) return [];
+    return [...this.#simulated].flatMap(([image, container]) => {
+      const other = this.otherVersionOf(image);
+      const hasRun = this.#started.has(repositoryOf(fullName(image)));
+      if (other === undefined || hasRun || this.runs(image)) return [];
+      return `The loaded image ${other} never ran, but ${image} was simulated (${container}).`;
+    });
   }
 
   /** Sentences about what may have made a test pass without running what it meant to. */
@@ -127,7 +146,8 @@ export class Catalog implements ImageStore {
       });
     if (this.#simulated.size === 0) return unused;
     const list = [...this.#simulated].map(([image, container]) => `${image} (${container})`);
-    return [...unused, `Simulated images include ${list.join(', ')}. Their containers never ran.`];
+    const simulated = `Simulated images include ${list.join(', ')}. Their containers never ran.`;
+    return [...unused, simulated, ...this.missedTags()];
   }
 
   /** Returns its size in bytes. */

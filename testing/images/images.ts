@@ -74,6 +74,11 @@ export class Images {
   unused(): readonly string[] {
     return this.#catalog.warnings();
   }
+
+  /** Whether an image was simulated while no loaded tag of it ever ran. */
+  hasMissedTag(): boolean {
+    return this.#catalog.missedTags().length > 0;
+  }
 }
 
 /** Rejects with a `CommandError` for a bad command or archive, or a level that does not work. */

@@ -5,10 +5,13 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import type { Pod } from '../../apiserver/controllers';
 import { builtPath } from '../../base/node/package-info';
+import { isLongRun } from '../../base/test-support/run-size';
 import { pollUntil } from '../../base/test-support/wait';
+import { findKubectl } from '../../cluster-test/launch/kubectl';
 import type { ContainerLaunch, PodIdentity } from '../../workloads';
 import { findProcess, listProcesses } from '../command/process-table';
 import { removeFolder } from '../command/remove-folder';
@@ -228,6 +231,8 @@ testAt(t, 'isolated', 'a Pod waits for its image, and fails as under a kubelet',
   );
   t.match(await reach(hosts, /ImagePullBackOff/), /neither loaded nor mapped/);
   await loadArchive(archive(), { imageDir });
+  const typo = await reach(podOf('typo', { image: 'app:l' }), /ImagePullBackOff/);
+  t.match(typo, 'nor mapped, but docker.io/library/app:1 is loaded');
   t.match(await reach(hosts, /terminated/), /hosts.s.default.svc.cluster.local.*192.0.2.1\\ta\\tb/);
   await k.reset();
   t.match(await reach(podOf('absent', { command: ['ls'] }), /terminated/), /128.*StartError/);
@@ -247,13 +252,37 @@ testAt(t, 'isolated', 'a forgotten load is reported, and a late one starts the P
   await k.waitFor(pod, (each) => JSON.stringify(each).includes('"exitCode":5'), {
     timeoutMs: 60_000,
   });
-  const typo = podOf('typo', { image: 'app:l' });
-  await k.apply(typo);
-  const failed = await k.waitFor(typo, (each: Pod) => /BackOff|terminated/.test(stateOf(each)));
-  t.match(stateOf(failed), 'nor mapped, but docker.io/library/app:1 is loaded');
   const [warnings] = await Promise.all([once(process, 'warning'), k.stop()]);
   t.match(warnings, [{ message: 'Simulated images include app:1 (c in default/late)' }]);
 });
+
+testAt(
+  t,
+  'isolated',
+  'another tag is simulated, and fails a run if the loaded one never ran',
+  async (t) => {
+    const script = `for tag; do
+    "$0" run tag-$tag --image=app:$tag --command -- sleep 60
+    "$0" wait pod/tag-$tag --for=condition=Ready --timeout=60s
+  done`;
+    const runTags = async (tags: readonly string[], ...flags: string[]) => {
+      const words = ['run', '--image-archive', archive(), ...flags, '--', 'sh', '-ec', script];
+      const child = spawn(
+        process.execPath,
+        [builtPath('bin/keelson.ts'), ...words, findKubectl(), ...tags],
+        { stdio: ['ignore', 'ignore', 'pipe'] },
+      );
+      const [stderr] = await Promise.all([text(child.stderr), once(child, 'exit')]);
+      return { code: child.exitCode, stderr };
+    };
+    const missed = /loaded image docker.io.library.app:1 never ran, but app:l was simulated/;
+    t.match(await runTags(['0', '1']), { code: 0, stderr: 'include app:0' }, 'an upgrade');
+    t.match(await runTags(['l']), { code: 1, stderr: missed }, 'a typo');
+    if (!isLongRun) return;
+    t.match(await runTags(['l'], '--fail-on-findings=none'), { code: 0, stderr: missed });
+    t.match(await runTags(['l'], '--unknown-images=simulate'), { code: 0 });
+  },
+);
 
 testAt(t, 'isolated', 'no process or file outlives a server that is killed', async (t) => {
   const TMPDIR = fs.mkdtempSync(join(folder, 'tmp'));

@@ -58,6 +58,10 @@ export async function runRun(words: readonly string[], flags: RunFlags): Promise
     process.exitCode =
       relay.earlyExitCode ?? (await runAgainst(server, { words, flags, dataDir, relay }));
     for (const line of images?.unused() ?? []) printError(`keelson: ${line}`);
+    if (process.exitCode === 0 && images?.hasMissedTag() === true && failsOnFalsePass(flags)) {
+      printError('keelson: So the run fails. Correct the tag, or pass --unknown-images simulate.');
+      process.exitCode = 1;
+    }
   } catch (error) {
     if (!(error instanceof CommandStartError)) throw error;
     reportFailure(error);
@@ -67,6 +71,10 @@ export async function runRun(words: readonly string[], flags: RunFlags): Promise
     if (flags.dataDir === undefined) rmSync(dataDir, { recursive: true, force: true });
     await flush();
   }
+}
+
+function failsOnFalsePass({ failOnFindings = true }: RunFlags): boolean {
+  return failOnFindings === true || failOnFindings.includes('false-pass');
 }
 
 /** Resolves with the exit code, once all processes of the command have ended. */

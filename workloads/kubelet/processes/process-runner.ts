@@ -152,9 +152,9 @@ export class ProcessRunner {
       return loaded && { kind: 'loaded', ...loaded };
     }
     const { failsUnknown, failsForgotten = false } = runtime.images;
-    const otherVersion = runtime.images.otherVersionOf?.(image);
-    const isForgotten = spec.imagePullPolicy === 'Never' || otherVersion !== undefined;
-    if (failsUnknown || (failsForgotten && isForgotten)) return { kind: 'missing', otherVersion };
+    if (failsUnknown || (failsForgotten && spec.imagePullPolicy === 'Never')) {
+      return { kind: 'missing', otherVersion: runtime.images.otherVersionOf?.(image) };
+    }
     if (status.state?.running) runtime.images.noteSimulated(image, `${name} in ${keyOf(pod)}`);
     return { kind: 'simulated' };
   }
