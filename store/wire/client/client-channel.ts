@@ -14,6 +14,7 @@ import type { ServerMessage, TurnKeys } from '../messages';
 import { fromWireFailure } from '../wire-failure';
 import type { ClientConnection, MemberTurn } from './client-connection';
 import { ClientRequests } from './client-requests';
+import { RenewalDetour } from './renewal-detour';
 import { ReplicaSelector } from './replica-selector';
 import { replacedError } from './request-errors';
 import { WatchTable } from './client-watch-table';
@@ -67,6 +68,7 @@ export class ClientChannel {
   readonly #owner: ChannelOwner;
   readonly #stalls: StallTimer;
   readonly #rollback: RollbackCheck;
+  readonly #detour: RenewalDetour;
   /** Messages for watches that wait for the rollback check. Their windows bound them. */
   readonly #held: Parameters<WatchTable['receive']>[] = [];
   #lastId = 0;
@@ -75,6 +77,7 @@ export class ClientChannel {
     this.#owner = owner;
     const { clock, random, requestTimeoutMs: timeoutMs = REQUEST_TIMEOUT_MS } = options;
     this.selector = this.#createSelector(options);
+    this.#detour = new RenewalDetour(options.network, (...from) => this.#onMessage(...from));
     this.#stalls = new StallTimer({
       clock,
       intervalMs: () => (this.selector.current?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS) / 2,
@@ -120,6 +123,7 @@ export class ClientChannel {
       isReplaced: () => options.givesUpIfReplaced === true && this.selector.isReplaced,
       leave: (connection, reason) => this.selector.leave(connection, reason),
       settle: (connection) => this.selector.settle(connection),
+      detour: (connection, id, body) => this.#detour.send(connection, id, body),
       expire: (nowMs) => this.watches.expire(nowMs),
     });
   }
@@ -136,6 +140,7 @@ export class ClientChannel {
   close(failure?: StoreError): void {
     this.#stalls.close();
     this.#rollback.close();
+    this.#detour.close();
     this.requests.close(failure);
     // Before the watches: their cancellations could flush writes that were just reported as unsent.
     this.selector.close();
@@ -189,6 +194,7 @@ export class ClientChannel {
   }
 
   #onCurrent(connection: ClientConnection): void {
+    this.#detour.close();
     this.#rollback.moveTo(connection);
     // Watches first: what this client writes next must reach those that it opened before.
     this.watches.moveTo(connection);

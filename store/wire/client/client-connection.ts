@@ -170,6 +170,11 @@ export class ClientConnection implements LinkHandler {
     return this.#silence.progress === this.progress ? this.#silence.checks : 0;
   }
 
+  /** How many pairs of a list have arrived in parts. */
+  listedPairs(id: number): number {
+    return this.#listParts.pairsOf(id);
+  }
+
   /** Counts a check, and pings the replica unless a ping is still unanswered. */
   checkSilence(): void {
     this.#silence = { progress: this.progress, checks: this.silentChecks + 1 };

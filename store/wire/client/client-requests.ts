@@ -53,6 +53,8 @@ export interface RequestsHost {
   leave(connection: ClientConnection, reason: string): void;
   /** Called when a request on this connection has ended. */
   settle(connection: ClientConnection): void;
+  /** Repeats a renewal beside its busy connection. */
+  detour(connection: ClientConnection, id: number, body: ClientBody): void;
   /** Why there is no connection. */
   reason(): string;
   /** Whether no retry can succeed, because another cluster is at the endpoints. */
@@ -121,6 +123,7 @@ export class ClientRequests {
       const pending = new PendingRequest({
         body,
         kind,
+        startMs: nowMs,
         deadlineMs: nowMs + timeoutMs,
         watchesBefore: watches.opened,
         resolve,
@@ -334,6 +337,8 @@ export class ClientRequests {
     }
     for (const [id, pending] of this.#sent) {
       pending.prolongIfArriving(nowMs + this.#host.timeoutMs);
+      const { connection, start } = pending;
+      if (connection && pending.takeDetour(nowMs)) this.#host.detour(connection, id, start.body);
       if (pending.deadlineMs > nowMs) continue;
       this.#sent.delete(id);
       const error = timeoutError(pending.start.body, pending.connection);

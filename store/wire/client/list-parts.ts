@@ -16,6 +16,11 @@ export class ListParts {
     return this.#results.keys().next().value;
   }
 
+  /** How many pairs of a list have arrived in parts. */
+  pairsOf(id: number): number {
+    return this.#pairs.get(id)?.length ?? 0;
+  }
+
   /** Returns the message to deliver, if any. Throws a `RangeError` if a part is missing. */
   join(message: ServerMessage): ServerMessage | undefined {
     const { id, body } = message;

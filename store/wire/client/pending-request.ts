@@ -51,6 +51,9 @@ const SESSIONS_PER_WRITE_MAX = 2;
 /** A result that this many connections have failed to deliver gets no more time. */
 const PROLONGED_CONNECTIONS_MAX = 3;
 
+/** A renewal that has waited this long on a busy connection is also sent on another. */
+const DETOUR_AFTER_MS = 500;
+
 /** The most that the wire's field holds. */
 const TIMEOUT_MS_MAX = 2 ** 32 - 1;
 
@@ -64,6 +67,7 @@ export function isReplicaUnusable(code: StoreErrorCode): boolean {
 export interface RequestStart {
   readonly body: ClientBody;
   readonly kind: RequestKind;
+  readonly startMs: number;
   readonly deadlineMs: number;
   /** The number of watches that the client had opened by then. */
   readonly watchesBefore: number;
@@ -92,6 +96,9 @@ export class PendingRequest {
   #sequence = 0;
   #sessions = 0;
   #prolongedOn: Set<ClientConnection> | undefined;
+  /** The pairs that had arrived of a list when its deadline was last checked. */
+  #listedPairs = 0;
+  #detouredId: number | undefined;
   #stopListening: (() => void) | undefined;
 
   constructor(start: RequestStart) {
@@ -126,14 +133,23 @@ export class PendingRequest {
 
   /**
    * Moves the deadline while its result arrives in parts. A write's result may also wait behind
-   * another, and a timeout would then lose values that it has deleted.
+   * another, and a timeout would then lose values that it has deleted. A list gets more time only
+   * for a new part, since its replica may stall between two.
    */
   prolongIfArriving(deadlineMs: number): void {
     const { connection } = this;
-    if (connection?.arrivingId === undefined) return;
-    if (connection.arrivingId !== this.id && this.start.kind !== 'write') return;
+    if (connection === undefined || !this.#isArrivingOn(connection)) return;
     this.#prolongedOn = (this.#prolongedOn ?? new Set()).add(connection);
     if (this.#prolongedOn.size <= PROLONGED_CONNECTIONS_MAX) this.deadlineMs = deadlineMs;
+  }
+
+  /** True once for each attempt of a renewal that waits while a large frame is on its way. */
+  takeDetour(nowMs: number): boolean {
+    if (this.start.body.kind !== 'keepAliveLease' || this.#detouredId === this.id) return false;
+    const isLate = nowMs - this.start.startMs >= DETOUR_AFTER_MS;
+    if (!isLate || this.connection?.isInFrame !== true) return false;
+    this.#detouredId = this.id;
+    return true;
   }
 
   /** Makes it the next write of `session`. */
@@ -220,6 +236,15 @@ export class PendingRequest {
       ? this.#mayHaveArrived
       : this.#isInDoubt;
     this.#end(isUnknown ? errorAfter(reason, 'STORE_TIMEOUT', message) : (reason as Error));
+  }
+
+  #isArrivingOn(connection: ClientConnection): boolean {
+    const { arrivingId } = connection;
+    if (this.start.kind === 'write') return arrivingId !== undefined;
+    if (this.start.body.kind !== 'list') return arrivingId === this.id;
+    const before = this.#listedPairs;
+    this.#listedPairs = connection.listedPairs(this.id);
+    return this.#listedPairs > before;
   }
 
   /** The message for a write in doubt, unless `error` already leaves the outcome unknown. */

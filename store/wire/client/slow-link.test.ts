@@ -3,12 +3,13 @@ import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import type { Network } from '../../../base/ports/network';
 import type { Revision } from '../../kv';
-import { World } from '../../test-support/wire-world';
+import { double, World } from '../../test-support/wire-world';
 import { Questions } from './questions';
 import { withLogin } from './with-login';
 
 const KEY = utf8('large');
 const NONE = 0 as Revision;
+const ALL = { start: new Uint8Array(0), end: undefined };
 const VALUE_BYTES = 800_000;
 const BYTES_PER_MS = 100;
 
@@ -43,7 +44,7 @@ async function setUp(name: string, bytesMax = Infinity) {
   await world.run(kv.optimisticPut(KEY, new Uint8Array(VALUE_BYTES), NONE));
   for (const replica of ['a', 'b']) await world.serve(replica, kv);
   const dialled: string[] = [];
-  return { world, dialled, slow: (own: Network) => trickling(world, own, dialled, bytesMax) };
+  return { world, kv, dialled, slow: (own: Network) => trickling(world, own, dialled, bytesMax) };
 }
 
 for (const replicas of [['a'], ['a', 'b']]) {
@@ -77,4 +78,57 @@ t.test('a question waits for its response only while that arrives', async (t) =>
   };
   await t.resolves(ask(Infinity));
   await t.rejects(ask(VALUE_BYTES / 2), { message: /no response within 1000 ms/ });
+});
+
+/** Adds 12 values of 800 kB, which take 96 s to arrive. */
+async function setUpBusy(name: string) {
+  const found = await setUp(name);
+  const { world, kv } = found;
+  const keys = Array.from({ length: 12 }, (_, index) => utf8(`more/${index}`));
+  for (const key of keys) await world.run(kv.optimisticPut(key, new Uint8Array(VALUE_BYTES), NONE));
+  const { leaseId } = await world.run(kv.grantLease(600));
+  return { ...found, leaseId };
+}
+
+t.test('renewals pass a large result on one more connection, and only then', async (t) => {
+  const { world, dialled, slow, leaseId } = await setUpBusy(t.name);
+  const client = world.client(['a'], slow);
+  await world.run(client.keepAliveLease(leaseId));
+  t.same(dialled, ['a:1']);
+  const success = [{ kind: 'deleteRange', range: ALL, withPrevious: true }] as const;
+  const taking = client.txn({ compare: [], success, failure: [] });
+  for (let round = 0; round < 3; round++) {
+    await world.simulator.runFor(5_000);
+    const renewals = [client.keepAliveLease(leaseId), client.keepAliveLease(leaseId)];
+    t.has(await world.run(Promise.all(renewals), 2_000), [
+      { ttlSeconds: 600 },
+      { ttlSeconds: 600 },
+    ]);
+  }
+  t.has(await world.run(taking, 200_000), { results: [{ deleted: 13 }] });
+  t.same(dialled, ['a:1', 'a:1']);
+});
+
+t.test('a renewal that waits for its replica, and not for the link, takes no detour', async (t) => {
+  const { world, kv, dialled, slow, leaseId } = await setUpBusy(t.name);
+  const keepAliveLease: typeof kv.keepAliveLease = async (id) => {
+    await new Promise<void>((resolve) => void world.simulator.schedule(3_000, resolve));
+    return kv.keepAliveLease(id);
+  };
+  await world.serve('late', double(kv, { keepAliveLease }));
+  await world.run(world.client(['late'], slow).keepAliveLease(leaseId));
+  t.same(dialled, ['late:1']);
+});
+
+t.test('a list outlasts the timeout only while its parts arrive', async (t) => {
+  const { world, kv, slow } = await setUpBusy(t.name);
+  const page = await world.run(world.client(['a'], slow).list(ALL), 200_000);
+  t.equal(page.keyValues.length, (await world.run(kv.list(ALL))).keyValues.length);
+  t.ok(page.keyValues.length >= 4, 'they take over 30 s');
+
+  const list: typeof kv.list = (...asked) => kv.list(...asked).then(() => new Promise(() => 0));
+  await world.serve('stalling', double(kv, { list }));
+  await t.rejects(world.run(world.client(['stalling']).list(ALL), 12_000), {
+    code: 'STORE_TIMEOUT',
+  });
 });
