@@ -4,6 +4,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import t from 'tap';
 import { ConnectionLimit, parseAddress, RealClock, type HostPort } from '../base/node';
 import { ManualClock } from '../base/test-support/manual-clock';
+import { pollUntil } from '../base/test-support/wait';
 import { BackendHealth, TICK_MS } from './backend-health';
 import { openFrontPort } from './front-port';
 
@@ -79,6 +80,22 @@ t.test("the front port refuses connections beyond the clients' descriptors", asy
   for (const text of ['first', 'second'])
     t.equal(await ask(parseAddress(front.address) as HostPort, text), '');
   t.equal(warnings.length, 1);
+});
+
+t.test('the most clients are served at once, and those that have left do not count', async (t) => {
+  const { server, at } = await greeter('one');
+  t.teardown(() => server.close());
+  const listen = { host: '127.0.0.1', port: 0 };
+  const front = await openFrontPort({ listen, backends: () => [at], ...PLAIN, connectionsMax: 50 });
+  t.teardown(() => front.close());
+  const address = parseAddress(front.address) as HostPort;
+  const clients = Array.from({ length: 50 }, () => connect(address));
+  const greetings = await Promise.all(clients.map((client) => once(client, 'data')));
+  t.same(new Set(greetings.map(String)), new Set(['one:']));
+  t.equal(await ask(address, 'one more'), '');
+  clients.pop()?.resetAndDestroy();
+  await pollUntil(async () => (await ask(address, 'next')) === 'one:next');
+  for (const client of clients) client.destroy();
 });
 
 t.test('a server that hangs loses its clients, and is used again when it recovers', async (t) => {

@@ -24,6 +24,8 @@ export interface FrontPortOptions {
   readonly clock: Clock;
   readonly log: (message: string) => void;
   readonly connections?: ConnectionLimit;
+  /** How many clients may be connected at once. */
+  readonly connectionsMax?: number;
 }
 
 /** A front port that is listening. */
@@ -47,7 +49,7 @@ export function openFrontPort(options: FrontPortOptions): Promise<FrontPort> {
   containFaults(server, {
     error: (message, fields) => options.log(`${message}: ${String(fields?.['cause'])}`),
   });
-  server.maxConnections = CONNECTIONS_MAX;
+  server.maxConnections = options.connectionsMax ?? CONNECTIONS_MAX;
   server.on('connection', (client) => balancer.accept(client));
   return new Promise((resolve, reject) => {
     const wanted = formatAddress(options.listen);

@@ -66,4 +66,5 @@ t.test("a copy does not take its original's ports", async (t) => {
 t.test('another --replicas names the commands that change the members', async (t) => {
   const { options } = await open(t);
   await t.rejects(prepareCluster({ ...options, replicas: 3 }), /member add NAME.*member promote/);
+  await t.resolves((await prepareCluster({ ...options, replicas: 1 })).close(), 'the same number');
 });

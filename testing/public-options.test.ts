@@ -127,12 +127,47 @@ t.test('a class may be the options and the state machine of a Raft member', asyn
 
 t.test('the test kit obeys inherited options, and those of the global fetch', async (t) => {
   await using k = await startKeelson(asGetters({ kubernetesVersion: '1.33' }));
-  t.has(await (await k.fetch('/version', { redirect: 'manual' })).json(), { minor: '33' });
+  t.has(
+    await (
+      await k.fetch('/version', { redirect: 'manual', cache: 'no-store', keepalive: true })
+    ).json(),
+    { minor: '33' },
+  );
   const user = await k.addUser(asGetters({ name: 'dev', groups: ['team'] }));
   const body = new Blob(['{"kind":"SelfSubjectReview"}']).stream();
   const path = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
   const review = await user.fetch(path, { method: 'POST', body, duplex: 'half' });
   t.has(await review.json(), { status: { userInfo: { username: 'dev', groups: ['team'] } } });
+
+  const metadata = { name: 'a', namespace: 'default', labels: { mine: 'yes' } };
+  const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata };
+  await k.apply({ ...object, data: { a: '1' } }, asGetters({ fieldManager: 'first' }));
+  await t.rejects(k.apply({ ...object, data: { a: '2' } }, asGetters({ force: false })), /"first"/);
+  await k.apply({ ...object, metadata: { name: 'b' } });
+  const listed = await k.list(asGetters({ resource: 'configmaps', labelSelector: 'mine' }));
+  t.match(listed, { length: 1 });
+  const target = asGetters({ resource: 'configmaps', namespace: 'default', name: 'a' });
+  await k.delete(target, asGetters({ propagationPolicy: 'Orphan' as const }));
+  t.same(await k.findings(asGetters({ workloads: true })), []);
+});
+
+t.test('so do a restore and the API server', async (t) => {
+  const root = t.testdir();
+  await using source = await openStore();
+  await source.put('key', 'value');
+  await source.saveSnapshot(join(root, 'backup'));
+  const directory = join(root, 'restored');
+  const bumpRevision = 2 ** 50;
+  await restoreStore(join(root, 'backup'), asGetters({ directory }), asGetters({ bumpRevision }));
+  await using restored = await openStore({ directory });
+  t.ok((await restored.currentRevision()) > bumpRevision);
+
+  await using memory = await openMemoryStore();
+  for (const [name, as] of Object.entries(FORMS)) {
+    const limits = as({ requestTimeoutMs: 1_234, writeRequestsInFlightMax: Infinity });
+    await using api = createApiServer(as({ kv: memory.kv, limits }));
+    t.has(api.limits, { requestTimeoutMs: 1_234, writeRequestsInFlightMax: Infinity }, name);
+  }
 });
 
 t.test('keelson/store', async (t) => {
@@ -299,7 +334,10 @@ t.test('keelson/testing', async (t) => {
 });
 
 t.test('the handle of a cluster, and Pod rules', async (t) => {
-  await using cluster = await startCluster({ replicas: 1, workloads: true, enableFaults: true });
+  const options = asGetters({ replicas: 1 as const, workloads: true, enableFaults: true });
+  await using cluster = await startCluster(options);
+  await using client = connectStore(asGetters({ dataDir: cluster.dataDir }));
+  t.match(await client.memberList(), { members: { length: 1 } });
   await checkRows(t, [
     ['timeoutMs', (o) => cluster.leader(o)],
     ['timeoutMs', (o) => cluster.restart('replica-1', o)],

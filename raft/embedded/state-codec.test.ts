@@ -219,6 +219,14 @@ t.test('a state that is too deep to be read again is not written', (t) => {
   t.end();
 });
 
+t.test('JSON may be deeper than that, and a Map of any size', (t) => {
+  const deep = `${'{"next":'.repeat(2_000)}0${'}'.repeat(2_000)}`;
+  t.equal(JSON.stringify(roundTrip(JSON.parse(deep))), deep);
+  const map = new Map(Array.from({ length: 200_000 }, (_, index) => [index, `v${index}`]));
+  t.ok(isDeepStrictEqual(roundTrip(map), map));
+  t.end();
+});
+
 t.test('a state that is otherwise JSON fails too', (t) => {
   const deep = Array.from({ length: 1_001 }).reduce((next) => ({ next }), { gone: undefined });
   const states = [

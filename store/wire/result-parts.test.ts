@@ -10,6 +10,7 @@ import { withLocalKeys } from '../replica/leases/leader-leases';
 import { double, World } from '../test-support/wire-world';
 import { readServerFrame } from './codec/server-codec';
 import { loneShare } from '../test-support/etcd-member';
+import { callLease } from './lease-calls';
 import { joinResult, PART_BYTES, splitResult, type ResultPart } from './result-parts';
 import { SplitResponses } from './server/split-responses';
 import type { ServedStore } from './server/watch-source';
@@ -266,4 +267,13 @@ t.test('a lease with too many keys for one result is an error', async (t) => {
   await world.serve('a', double(kv, { leaseTimeToLive: () => Promise.resolve(lease) }));
   const asking = world.client(['a']).leaseTimeToLive(NO_ID, { withKeys: true });
   await t.rejects(world.run(asking), { code: 'STORE_ANSWER_TOO_LARGE', message: /iterate/ });
+  keys.pop();
+  const body = {
+    kind: 'leaseTimeToLive',
+    leaseId: NO_ID,
+    withKeys: true,
+    atLeader: false,
+  } as const;
+  const leases = double(kv, { leaseTimeToLive: () => Promise.resolve(lease) });
+  await t.resolves(callLease(leases, body), 'one key fewer');
 });

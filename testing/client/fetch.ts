@@ -3,7 +3,14 @@ import type { IncomingMessage } from 'node:http';
 import type { Agent } from 'node:https';
 import { Readable } from 'node:stream';
 import { types } from 'node:util';
-import { checkFields, oneOf, SIGNAL, STRING, type Rule } from '../../base/arguments/check-fields';
+import {
+  BOOLEAN,
+  checkFields,
+  oneOf,
+  SIGNAL,
+  STRING,
+  type Rule,
+} from '../../base/arguments/check-fields';
 import { sendRequest } from '../../base/node/network/http-request';
 
 /** As for the global `fetch`, but `body` may also be a value to send as JSON. */
@@ -13,6 +20,10 @@ export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'sig
   readonly duplex?: 'half';
   /** No redirect is ever followed. */
   readonly redirect?: 'manual';
+  /** Nothing is ever cached. */
+  readonly cache?: 'default' | 'no-store' | 'no-cache' | 'reload';
+  /** It has no effect, as in Node.js. */
+  readonly keepalive?: boolean;
 }
 
 const BODILESS_STATUSES = [204, 205, 304];
@@ -33,6 +44,8 @@ const INIT_RULES: Record<keyof FetchInit, Rule> = {
   body: BODY,
   duplex: oneOf('half'),
   redirect: oneOf('manual'),
+  cache: oneOf('default', 'no-store', 'no-cache', 'reload'),
+  keepalive: BOOLEAN,
   // The type of the global `fetch` allows null.
   signal: { ...SIGNAL, accepts: (value) => value === null || SIGNAL.accepts(value) },
 };

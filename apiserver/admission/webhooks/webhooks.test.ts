@@ -1,6 +1,7 @@
 /** What a comparison of single requests cannot show; see also cluster-test/differential/apiserver/scenarios. */
 import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { nullLogger } from '../../../base/ports/logger';
 import { ManualClock } from '../../../base/test-support/manual-clock';
@@ -168,6 +169,19 @@ t.test('an API server with webhooks', async (t) => {
       message: /800000 values/,
     });
     t.equal((await api.get(`${CONFIG_MAPS}/big`)).status, 404);
+  });
+
+  await t.test('a patch may have an operation for each key of a large object', async (t) => {
+    const keys = Array.from({ length: 10_000 }, (_, index) => `key-${index}`);
+    const value = 'v'.repeat(90);
+    const operations = keys.map((key) => ({ op: 'replace', path: `/data/${key}`, value }));
+    const patch = btoa(JSON.stringify(operations));
+    const handler = responding({ patchType: 'JSONPatch', patch });
+    await configure({ clientConfig: server.handle('/each', handler) });
+    const dataOf = (text: string) => Object.fromEntries(keys.map((key) => [key, text]));
+    const { status, json } = await api.post(CONFIG_MAPS, { ...ANY, data: dataOf('') });
+    t.equal(status, 201);
+    t.ok(isDeepStrictEqual(json['data'], dataOf(value)));
   });
 
   await t.test('audit annotations and metrics', async (t) => {

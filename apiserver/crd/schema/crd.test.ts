@@ -134,6 +134,11 @@ t.test('the paths of columns', (t) => {
     'no value is looked at again and again',
   );
   t.same(parseJsonPath("['a','a']".repeat(40))?.(deep), [0, 0]);
+  const longest = `${'a.'.repeat(126)}a/${'b'.repeat(63)}`;
+  const escaped = `.metadata.annotations.${longest.replaceAll('.', '\\.')}`;
+  t.same(parseJsonPath(escaped)?.({ metadata: { annotations: { [longest]: 'x' } } }), ['x']);
+  t.same(parseJsonPath('.'.padEnd(1_000, 'a'))?.({ ['a'.repeat(999)]: 1 }), [1]);
+  t.equal(parseJsonPath('.'.padEnd(1_001, 'a')), undefined);
   const invalid = [
     '.spec[',
     '.spec[?(@.a=~"x")]',

@@ -229,6 +229,31 @@ t.test('HTTP/2: a response is reset only once its client stops reading (K20)', a
   t.match(await reset, [{ message: /INTERNAL_ERROR/ }]);
 });
 
+t.test('HTTP/1.1: a list may take 59 s to be read, and a watch any time (K20)', async (t) => {
+  const clock = new ManualClock();
+  const event = Buffer.alloc(1_500_000);
+  const list = Buffer.alloc(9 * event.length);
+  const events = Readable.from(Array<Buffer>(24).fill(event));
+  const target = await startServer(
+    t,
+    ({ path }) =>
+      Promise.resolve({ status: 200, headers: {}, body: path === '/list' ? list : events }),
+    {},
+    { clock },
+  );
+  for (const [path, length] of [
+    ['/list', list.length],
+    ['/watch', 24 * event.length],
+  ] as const) {
+    let bytes = 0;
+    for await (const chunk of (await open1(target, { path })).response as AsyncIterable<Buffer>) {
+      bytes += chunk.length;
+      clock.advance((59_000 * chunk.length) / list.length);
+    }
+    t.equal(bytes, length, path);
+  }
+});
+
 t.test('HTTP/1.1: a body may arrive before the previous response is flushed', async (t) => {
   const target = await startServer(t, async (request) => {
     const { length } = await request.readBody(1e6);

@@ -122,6 +122,18 @@ t.test('the first bytes of either protocol may arrive one by one', async (t) => 
   t.equal(await text(open().end('PRI')), '', 'one that ends before that is closed');
 });
 
+t.test('after its first bytes, a connection may be quiet for any time', async (t) => {
+  const timeouts: (number | undefined)[] = [];
+  const note = (socket: Socket): void => void timeouts.push(socket.end().timeout);
+  const { open } = await listen(t, { onRequest: ({ socket }) => note(socket), onHttp2: note });
+  for (const first of ['GET / HTTP/1.1\r\nHost: a\r\n\r\n', 'PRI * HTTP/2.0\r\n']) {
+    const socket = open();
+    socket.write(first);
+    await text(socket);
+  }
+  t.strictSame(timeouts, [0, 0]);
+});
+
 t.test('a close waits for an adopted socket, whose client still gets its bytes', async (t) => {
   const http = createHttpServer();
   const close = closerOf(http);

@@ -50,6 +50,9 @@ t.test('the backup flags have the defaults and checks of keelson up', (t) => {
   t.equal(read(), undefined);
   t.same(read('--backup-dir=/b'), { directory: '/b', intervalMs: 3_600_000, keep: 24 });
   t.match(read('--backup-dir=/b', '--backup-interval=1d'), { intervalMs: 86_400_000 });
+  t.match(read('--no-backups=false', '--backup-dir=/b'), { directory: '/b' });
+  t.equal(read('--no-backups'), undefined);
+  t.throws(() => read('--no-backups', '--backup-dir=/b'), /cannot be combined/);
   t.throws(() => read('--backup-keep=2'), /require --backup-dir/);
   t.throws(() => read('--backup-dir=/b', '--backup-keep=0'), /--backup-keep "0"/);
   t.throws(() => read('--backup-dir=/b', '--backup-interval=daily'), /"daily".*such as 30m/);

@@ -374,6 +374,8 @@ t.test('a threshold for slow requests must be a duration, as in etcd', (t) => {
   const inFile = (value: string) => `--config-file=${fileWith(`warning-apply-duration: ${value}`)}`;
   t.equal(applyMs('--experimental-warning-apply-duration=2s'), 2_000);
   t.equal(applyMs('--warning-apply-duration=0'), 0);
+  t.equal(applyMs('--warning-apply-duration=1m1.5s'), 61_500);
+  t.equal(applyMs('--warning-apply-duration=2000µs'), 2);
   t.equal(applyMs(inFile('200000000')), 200);
   t.equal(applyMs(inFile('2s')), 2_000);
   for (const name of ['warning-apply-duration', 'warning-unary-request-duration']) {

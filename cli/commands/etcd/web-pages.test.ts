@@ -162,6 +162,10 @@ t.test('--cors takes origins in any spelling, and warns of the rest', (t) => {
   const { options, warnings } = read('HTTPS://App.test:443/, http://[::1]:80,null,https://*.test');
   t.strictSame(options.ports.client.origins, ['https://app.test', 'http://[::1]']);
   t.match(warnings, [/ignores "null"/, /ignores "https:\/\/\*\.test"/]);
+  const odd = ['chrome-extension://abcdef', 'capacitor://localhost', 'http://my_app.test:5173'];
+  const usual = read([...odd, 'https://bücher.test', ''].join());
+  t.strictSame(usual.options.ports.client.origins, [...odd, 'https://xn--bcher-kva.test']);
+  t.notMatch(usual.warnings.join(), '--cors');
   t.match(read('*').warnings, [/every web page/]);
   t.end();
 });

@@ -52,6 +52,10 @@ t.test('a user gets the name, the groups and the expiry, and then what is bound'
   const request = { dataDir, user: 'a', groups: [], validMs: DAY_MS, nowMs: endMs };
   const server = 'https://api.example.com:6443';
   t.match((await issueUserKubeconfig({ ...request, server })).text, `server: "${server}"`);
+  for (const other of ['https://localhost:1', 'https://[::1]:1', 'https://API.example.com']) {
+    const lasting = { ...request, user: 'System:a', server: other, validMs: 365 * DAY_MS };
+    await t.resolves(issueUserKubeconfig(lasting), other);
+  }
   for (const [change, expected] of [
     [{ server: 'https://other.example.com' }, /--tls-san other.example.com/],
     [{ server: 'api.example.com:6443' }, /must be a URL/],

@@ -1,5 +1,5 @@
 /** `keelson snapshot restore --keep-clients`: the API's clients need no change. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Kubectl } from '../../../cluster-test/launch/kubectl';
@@ -96,6 +96,8 @@ t.test('the old directory is checked, and its settings are taken over', async (t
   t.equal(kept.memberCount, 5);
   t.equal(kept.warnings.length, 1);
   t.match(kept.warnings[0], /token-file now names tokens .* is missing, so put it there/);
+  symlinkSync(old.root, join(root, 'my data é $x%#'));
+  t.equal((await read(join(root, 'my data é $x%#/'))).memberCount, 5, 'through a link');
   kept.writeTo(dataPaths(join(root, 'new')));
   const expected = { 'token-file': 'tokens', 'audit-log-path': '-', port: 1 };
   t.strictSame(readStoredSettings(join(root, 'new')).flags, expected);

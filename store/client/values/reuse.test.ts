@@ -1,6 +1,7 @@
 /** A write stores what it was given at the call, whatever the caller does with it afterwards. */
 import { isDeepStrictEqual } from 'node:util';
 import { deserialize, serialize } from 'node:v8';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import t from 'tap';
 import { z } from 'zod';
 import type { ValueSchema } from './contract';
@@ -128,6 +129,30 @@ withClients('a value that the codec cannot decode is rejected', async (t, { stor
       invalid,
     );
     t.same(await view.list(), []);
+  }
+});
+
+withClients('a codec may be a class, compress, and decode later', async (t, { store }) => {
+  class Gzip {
+    readonly #level = 1;
+    encode(text: string): Buffer {
+      return gzipSync(text, { level: this.#level });
+    }
+    decode(bytes: Buffer): string {
+      return gunzipSync(bytes).toString();
+    }
+  }
+  const gzip = new Gzip();
+  const later = {
+    encode: (text: string) => gzip.encode(text),
+    decode: (bytes: Buffer) => Promise.resolve(gzip.decode(bytes)) as never,
+  };
+  for (const codec of [gzip, later]) {
+    const view = store.values<string>('/v/', { codec });
+    for (const text of ['', 'é'.repeat(1_000_000)]) {
+      await view.set('k', text);
+      t.ok((await view.get('k')) === text, `${text.length} characters`);
+    }
   }
 });
 

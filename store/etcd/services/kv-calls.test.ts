@@ -102,6 +102,22 @@ t.test(
   },
 );
 
+t.test("etcd's fullest transaction is applied, and read back in one", async (t) => {
+  const { caller } = await withEtcd(t);
+  const keys = Array.from({ length: 128 }, (_, index) => utf8(`key/${index}`));
+  const value = new Uint8Array(11_000);
+  const failure = keys.map((key) => ({ requestRange: { key } }));
+  const txn = {
+    compare: keys.map((key) => ({ key })),
+    success: keys.map((key) => ({ requestPut: { key, value } })),
+    failure,
+  };
+  t.has(await caller.ask(KV.txn, txn), { succeeded: true, responses: { length: 128 } });
+  const { responses } = await caller.ask(KV.txn, txn);
+  const lengths = responses.map((each) => each.responseRange?.kvs[0]?.value.length);
+  t.strictSame(lengths, Array<number>(128).fill(value.length));
+});
+
 t.test('a transaction with the most compares, each with three values, is decoded', (t) => {
   const key = utf8('k');
   const compare = Array<object>(COMPARES_IN_ALL_MAX).fill({ key, rangeEnd: key, value: key });
