@@ -22,7 +22,7 @@ export interface FetchInit extends Pick<RequestInit, 'method' | 'headers' | 'sig
   readonly redirect?: 'manual';
   /** Nothing is ever cached. */
   readonly cache?: 'default' | 'no-store' | 'no-cache' | 'reload';
-  /** It has no effect, as in Node.js. */
+  /** Without effect, as in Node.js. */
   readonly keepalive?: boolean;
 }
 

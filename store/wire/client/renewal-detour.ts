@@ -17,7 +17,7 @@ interface Detour {
   readonly unsent: Map<number, ClientBody>;
 }
 
-/** It dials only once it is needed. */
+/** The second connection of one client, which is dialled only once it is needed. */
 export class RenewalDetour {
   readonly #network: Network;
   readonly #deliver: Deliver;
