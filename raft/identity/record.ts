@@ -103,13 +103,13 @@ export class OpenRecord<Value extends object> {
     await this.#writes;
   }
 
-  /** Stores the record, and then removes the older files. A later start finishes what is cut. */
+  /** Replaces a file that is not sealed, and then removes the older ones. It may be cut. */
   async convert(): Promise<void> {
     const { file, olderFiles } = this.#files;
     const { disk } = this.#site;
     const older = (await disk.list('')).filter((name) => olderFiles.includes(name));
     const own = await disk.readFile(file);
-    if (older.length === 0 && (own === undefined || unseal(own) !== 'plain')) return;
+    if (older.length === 0 && (own === undefined || typeof unseal(own) === 'object')) return;
     this.#stored = undefined;
     if (!(await this.updateIfRoom({}))) return;
     for (const name of older) await disk.remove(name);

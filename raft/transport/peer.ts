@@ -30,6 +30,7 @@ import { FrameProgress } from './frame-progress';
 import { checkHello, CLOSE_CODES, helloTo, UNDIALLED } from './hello';
 import type { KnownPeer, Refusal } from './hello';
 import { isBulk, OutboundQueue } from './outbound-queue';
+import { PeerAddresses } from './peer-addresses';
 import type { PeerContext } from './peer-context';
 import type { PeerOptions, FrameInTransit, PeerStatus } from './transport';
 
@@ -45,12 +46,7 @@ const FRAME_BYTES_SOFT = 4 * 1024 * 1024;
 /** The links and send queue for one other member. */
 export class Peer {
   readonly known: KnownPeer;
-  /** In the member table. */
-  listedAddress: string;
-  /** From the peer's last hello. This member's table is outdated if it was down during a move. */
-  #announced: string | undefined;
-  /** Each one leads to the next of the peer's addresses. */
-  #failedDials = 0;
+  readonly addresses: PeerAddresses;
   #dialledAt = '';
   readonly #context: PeerContext;
   readonly #queue = new OutboundQueue({
@@ -79,7 +75,7 @@ export class Peer {
 
   constructor(context: PeerContext) {
     this.#context = context;
-    this.listedAddress = context.address;
+    this.addresses = new PeerAddresses(context.address, context.configuredAddress);
     const { id, name, logId, incarnation = 0, receiver } = context;
     const onFirstContact = (seen: string, starts: number): void =>
       receiver.onFirstContact?.(id, seen, starts);
@@ -88,22 +84,18 @@ export class Peer {
 
   /** Where it responds, or else where it is dialled next. */
   get address(): string {
-    if (this.#isReceiving) return this.#dialledAt;
-    const all = new Set([this.listedAddress, this.#announced, this.#context.configuredAddress]);
-    const known = [...all].filter((address) => address !== undefined);
-    return known[this.#failedDials % known.length] ?? this.listedAddress;
+    return this.#isReceiving ? this.#dialledAt : this.addresses.next;
   }
 
   /** Applies from the next dial. Open links stay: the peer serves there until it restarts (N12). */
   move(address: string): void {
-    if (address !== this.listedAddress) this.#failedDials = 0;
-    this.listedAddress = address;
+    this.addresses.move(address);
   }
 
   status(): PeerStatus {
     return {
       id: this.#context.id,
-      address: this.listedAddress,
+      address: this.addresses.listed,
       isConnected: this.#outbound !== undefined,
       reason: this.#outbound === undefined ? this.#reason : undefined,
       queuedBytes: this.#queue.bytes + (this.#outbound?.bufferedBytes ?? 0),
@@ -149,7 +141,7 @@ export class Peer {
 
   /** Adopts a link that the peer dialled, after its hello was accepted, for sending. */
   attach(link: Link, address: string): void {
-    if (this.#context.own.currentAddress && address !== '') this.#announced = address;
+    if (this.#context.own.currentAddress && address !== '') this.addresses.announced = address;
     const before = this.#outbound;
     this.#outbound = link;
     this.#reason = undefined;
@@ -339,6 +331,7 @@ export class Peer {
       if (this.#inboundIncarnation < this.known.incarnation) this.#reportDisconnected();
       else mark('broken link to a live peer restored');
     }
+    this.addresses.onWorked(this.#dialledAt);
     this.#isSuspected = false;
     this.#isReceiving = true;
     this.#inboundIncarnation = this.known.incarnation;
@@ -357,7 +350,7 @@ export class Peer {
     const isClosedHere = link.isClosedHere === true;
     if (reportDial(own, { ...dial, peerId, isClosedHere })) this.logRefusal(reason.message);
     if (reason.code === CLOSE_CODES.removedMember) this.#context.onDismissed?.(reason.message);
-    if (!wasReceiving) this.#failedDials += 1;
+    if (!wasReceiving) this.addresses.onFailed();
     // A peer that updates its table of members is alive.
     if (reason.code === CLOSE_CODES.removed) this.#isSuspected = false;
     else if (wasReceiving && !PEER_GONE.includes(reason.code)) {
@@ -387,7 +380,7 @@ export class Peer {
 /** Whether a peer can keep its links. Adopts the table's log id and incarnation (R66). */
 export function isSame(peer: Peer, member: PeerOptions): boolean {
   const { known } = peer;
-  if (peer.listedAddress !== member.address || known.name !== member.name) return false;
+  if (peer.addresses.listed !== member.address || known.name !== member.name) return false;
   known.incarnation = Math.max(known.incarnation, member.incarnation ?? 0);
   if (member.logId === undefined || member.logId === known.logId) return true;
   const isNews = known.logId === undefined;

@@ -1,11 +1,11 @@
 /** One replica of the store: the only folder that joins raft and store. */
-export {
-  firstStart,
-  type FirstIdentity,
-  type FirstStartOptions,
-  type FirstStartPorts,
-  type FirstStartWait,
-} from './first-start/first-start';
+export type {
+  FirstIdentity,
+  FirstStartOptions,
+  FirstStartPorts,
+  FirstStartWait,
+} from './first-start/contract';
+export { firstStart } from './first-start/first-start';
 export { recordedLogs, tokenDigest } from './membership/log-mark';
 export { Applier, decodeEntry } from './applier';
 export type { LeaseJournal } from './leases/lease-journal';

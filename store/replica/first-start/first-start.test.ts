@@ -5,7 +5,8 @@ import type { Network } from '../../../base/ports/network';
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
 import { isMeantToVote, newMemberId } from '../../member-id';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
-import { firstStart, type FirstStartOptions, type FirstStartPorts } from './first-start';
+import type { FirstStartOptions, FirstStartPorts } from './contract';
+import { firstStart } from './first-start';
 import { openIdentity } from '../records/identity';
 
 const WAIT_MS = 20_000;

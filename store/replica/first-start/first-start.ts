@@ -30,7 +30,6 @@ import {
   type Action,
   type Backups,
   type Condition,
-  type EmptyMember,
   type Intent,
   type PeerReport,
   type RunningPeer,
@@ -45,8 +44,8 @@ import { joinDenied } from '../membership/peer-admission';
 import { firstStartOf, openIdentity } from '../records/identity';
 import type { FirstStartRecord } from '../records/identity-record';
 import type { MemberRecords } from '../records/member-records';
-import type { ReplicaConfig, ReplicaOptions } from '../replica-options';
 import { BackupSearch } from './backup-search';
+import type { FirstIdentity, FirstStartOptions, FirstStartPorts } from './contract';
 import { EmptyListener } from './empty-listener';
 import { PeerQuestions } from './peer-questions';
 import { decideReplacement, type Replacement } from './replacement';
@@ -62,44 +61,6 @@ const GOALS: Readonly<Record<Intent, string>> = {
   adopt: 'for a member to join',
   join: 'for a member to join',
 };
-
-export interface FirstStartOptions extends EmptyMember, Pick<ReplicaConfig, 'joinLogin'> {
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** What a first start acts on. */
-export interface FirstStartPorts extends Pick<
-  ReplicaOptions,
-  'disk' | 'network' | 'clock' | 'random' | 'logRandom' | 'logger' | 'originOf' | 'faults'
-> {
-  /** Throws unless the member's path still leads to the same directory, and that has no data. */
-  readonly requireEmpty: () => void;
-  /** The newest backup of the cluster that the member would found, if it has keys. */
-  readonly findBackup?: (() => Promise<string | undefined>) | undefined;
-  /** Called after each round that ends in a wait. */
-  readonly onWait?: ((wait: FirstStartWait) => void) | undefined;
-}
-
-/** Why a first start goes on. */
-export interface FirstStartWait {
-  readonly reason: string;
-  /** Whether a peer is silent, so that the wait may not end by itself. */
-  readonly lacksPeer: boolean;
-}
-
-/** Who the member is. */
-export type FirstIdentity =
-  | { readonly kind: 'founder' }
-  /** The member has yet to add itself. */
-  | { readonly kind: 'joiner'; readonly clusterId: string }
-  /** The cluster lists it, and it has never run. */
-  | {
-      readonly kind: 'added';
-      readonly clusterId: string;
-      readonly memberId: string;
-      readonly name: string;
-      readonly members: readonly MemberAddress[];
-    };
 
 type Step = FirstIdentity | { readonly kind: 'wait'; readonly reason: string };
 

@@ -1,5 +1,6 @@
 /** Reads and opens `member.json` (docs/internals/identity.md). */
 import { join } from 'node:path';
+import { parsePlain } from '../../../base/encoding/sealed-json';
 import type { Disk } from '../../../base/ports/disk';
 import { raftError } from '../../../raft';
 import {
@@ -40,7 +41,12 @@ export async function openIdentity(
   if (value === 'damaged') {
     throw raftError('RAFT_DIRECTORY_UNUSABLE', describeCorruptFile(site.directory ?? 'DIR'));
   }
-  const identity = new OpenRecord(IDENTITY, value, site);
+  // 0.10.0 may have run here since the conversion, and have seen more.
+  const older = parsePlain(
+    await site.disk.readFile('auth-seen.json'),
+  ) as IdentityRecord['authSeen'];
+  const isLater = (older?.index ?? 0) > (value.authSeen?.index ?? 0);
+  const identity = new OpenRecord(IDENTITY, isLater ? { ...value, authSeen: older } : value, site);
   await identity.convert();
   return identity;
 }

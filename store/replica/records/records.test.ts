@@ -1,6 +1,6 @@
 /** The two records of a member: damage, the files of 0.10.0, and a full disk. */
 import t from 'tap';
-import { utf8 } from '../../../base/encoding/bytes';
+import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { seal } from '../../../base/encoding/sealed-json';
 import { Simulator } from '../../../base/test-support/simulator';
 import { SimDisk } from '../../../base/test-support/simulator/sim-disk';
@@ -130,6 +130,21 @@ t.test('a full disk postpones the conversion, and the record of replaced cluster
   former.learn([]);
   await run(records.identity.settled());
   t.has(await run(readRecord(IDENTITY, disk)), { formerClusterIds: ['old'], phase: 'running' });
+});
+
+t.test('a start replaces damaged hints, and keeps what 0.10.0 has noted since', async (t) => {
+  for (const index of [6, 8]) {
+    const authSeen = { clusterId: MEMBER.clusterId, index: 7 };
+    const { start, run } = machine('again', {
+      [IDENTITY.file]: fromUtf8(seal({ phase: 'empty', authSeen })),
+      [HINTS.file]: fromUtf8(seal({ unprovenStarts: 1 })).replace('Starts', 'Stars'),
+      'auth-seen.json': JSON.stringify({ ...authSeen, index }),
+    });
+    const { disk } = start();
+    await run(openRecords({ disk }));
+    t.has(await run(readRecord(IDENTITY, disk)), { authSeen: { index: Math.max(index, 7) } });
+    t.strictSame(await run(disk.readFile(HINTS.file)), seal({}));
+  }
 });
 
 t.test('a damaged identity stops the start, and is left as it is', async (t) => {
