@@ -196,7 +196,7 @@ module.exports = tseslint.config(
       'runtime/{malloc-tuning,replica/reused-bundle}.ts',
       'testing/memory/memory-cluster.ts',
       // Commands, whose process has no member. An embedded member saves its own snapshots.
-      'backup/{offline,restore}/**',
+      'backup/{offline,repair,restore}/**',
       'backup/read/{backup-{identity,kind,versions},gzipped-backup,indexed-backup,ordered-backups}.ts',
       'backup/save/!(library-snapshot|snapshot-target).ts',
       'backup/etcd/{convert,etcd-file-check,takeover}.ts',

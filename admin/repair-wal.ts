@@ -7,20 +7,34 @@ import type { Logger } from '../base/ports/logger';
 import type { RepairResult } from '../raft';
 import { decodeSnapshotFile, SNAPSHOT_FILE } from '../raft/embedded/snapshot-file';
 import { repairWal, storeApplied, type RepairChoices } from '../backup/state/repair-wal';
-import { lockMemberDirectory } from '../setup/data-dir/member-file';
+import { lockMemberDirectory, readMemberFile } from '../setup/data-dir/member-file';
 import { withStoppedMember } from '../backup/offline/open-member';
 
-/** `from` has the directories of other members. They are only read. */
+/** What a user has chosen. `from` has the directories of other members, which are only read. */
+export interface WalRepairOptions {
+  readonly from: readonly string[];
+  /** Only for `startRaftNode`. A store would give out the lost revisions again. */
+  readonly acceptLoss: boolean | 'ifAlone';
+  readonly forget: readonly string[];
+}
+
+const STORE_LOSS_REMEDY =
+  'run keelson snapshot salvage DIR FILE with the same --from, and restore all members from FILE';
+
+/** Whether a directory is that of `startRaftNode`, and not of a store. */
+export function isOfRaftNode(root: string): boolean {
+  return existsSync(join(root, SNAPSHOT_FILE)) && readMemberFile(root) === 'missing';
+}
+
+/** Fills the holes of a member's WAL, or gives up entries if that is accepted. */
 export async function repairMemberWal(
   root: string,
-  options: Omit<RepairChoices, 'from'> & { readonly from: readonly string[] },
+  options: WalRepairOptions,
   logger: Logger,
 ): Promise<RepairResult> {
   const from = options.from.map((location) => ({ location, disk: new RealDisk(location) }));
-  const choices = { ...options, from };
-  const isEmbedded =
-    existsSync(join(root, SNAPSHOT_FILE)) && !existsSync(join(root, 'member.json'));
-  if (isEmbedded) return repairEmbedded(root, choices);
+  if (isOfRaftNode(root)) return repairEmbedded(root, { ...options, from });
+  const choices = { from, isLossAccepted: false, lossRemedy: STORE_LOSS_REMEDY };
   return withStoppedMember(
     root,
     'repair',
@@ -33,7 +47,10 @@ export async function repairMemberWal(
   );
 }
 
-async function repairEmbedded(root: string, choices: RepairChoices): Promise<RepairResult> {
+async function repairEmbedded(
+  root: string,
+  { acceptLoss, ...rest }: Omit<WalRepairOptions, 'from'> & Pick<RepairChoices, 'from'>,
+): Promise<RepairResult> {
   const disk = new RealDisk(root);
   const lock = await lockMemberDirectory(disk, root, 'repair');
   try {
@@ -53,6 +70,9 @@ async function repairEmbedded(root: string, choices: RepairChoices): Promise<Rep
       clock: new RealClock(),
       random,
     };
+    const { voters, learners } = meta.confState;
+    const isAlone = voters.length + learners.length === 1;
+    const choices = { ...rest, isLossAccepted: acceptLoss === 'ifAlone' ? isAlone : acceptLoss };
     const result = await repairWal(member, () => Promise.resolve(meta), choices);
     disk.directory.confirm();
     return result;

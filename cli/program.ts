@@ -42,6 +42,7 @@ import { registerTransfer } from './commands/transfer-leadership/command';
 import { registerUi } from './commands/ui/command';
 import { registerUndelete } from './commands/undelete/command';
 import { registerUp } from './commands/up/command';
+import { registerRepair } from './commands/repair/command';
 import { registerVerify } from './commands/verify/command';
 import { registerWal } from './commands/wal/command';
 import { checkPathArguments } from './flags/path-arguments';
@@ -86,6 +87,7 @@ const COMMAND_GROUPS = {
     registerKubeconfig,
     registerMigrate,
     registerVerify,
+    registerRepair,
     registerWal,
   ],
   Other: [registerDemo, registerClusterTest, registerVersion],

@@ -161,7 +161,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.keelson_cluster }} is corrupt, and rejects all writes.'
-          description: Restore a backup, or save what is readable with `keelson snapshot salvage`.
+          description: Restore a backup, or go on with what is readable by `keelson repair`.
 
       - alert: KeelsonMemberRebuilt
         expr: |

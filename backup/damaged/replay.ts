@@ -1,7 +1,8 @@
 /** Applies the rest of the WAL to a salvaged state, and notes what that puts in doubt. */
 import type { Disk } from '../../base/ports/disk';
-import type { Entry, SnapshotMeta } from '../../raft';
+import type { Entry, RepairOptions, SnapshotMeta } from '../../raft';
 import { assessRemains, readAllRuns, type AllRuns } from '../../raft/wal/assess';
+import { foreignRuns } from '../../raft/wal';
 import { ROOT } from '../../store/auth';
 import type { Command } from '../../store/command';
 import { asRange } from '../../store/key-range';
@@ -23,24 +24,33 @@ export interface WalTail {
 export interface WalRemains {
   /** All entries, in no particular order. */
   readonly entries: readonly Entry[];
+  readonly runs: AllRuns | undefined;
   readonly tailAfter: (position: AppliedRecord) => WalTail;
 }
 
 /** Reads a WAL, with or without holes. */
-export async function readWal(disk: Disk): Promise<WalRemains> {
+export async function readWal(
+  disk: Disk,
+  others: Pick<RepairOptions, 'from' | 'clusterId'>,
+): Promise<WalRemains> {
   const remains = await readAllRuns(disk, 'wal');
+  const foreign = await foreignRuns({ ...others, directory: 'wal' }, remains?.runs ?? []);
   const entries = remains?.runs.flatMap((each) => each.entries) ?? [];
   const hasNeverRun = remains === undefined && (await isLogDeferred(disk, 1));
   const tailAfter = (position: AppliedRecord): WalTail => {
-    if (remains !== undefined) return tailOf(remains, position);
+    if (remains !== undefined) return tailOf(remains, foreign, position);
     return { entries: [], afterGap: hasNeverRun && position.index === 1 ? undefined : [] };
   };
-  return { entries, tailAfter };
+  return { entries, runs: remains, tailAfter };
 }
 
-function tailOf(remains: AllRuns, { index, term, configuration }: AppliedRecord): WalTail {
+function tailOf(
+  remains: AllRuns,
+  foreign: AllRuns['runs'],
+  { index, term, configuration }: AppliedRecord,
+): WalTail {
   const applied = { index, term, confState: configuration } as SnapshotMeta;
-  const { run, isComplete } = assessRemains(remains, applied, []);
+  const { run, isComplete } = assessRemains(remains, applied, foreign);
   const entries = run.entries.filter((entry) => entry.index > index);
   if (isComplete) return { entries, afterGap: undefined };
   const afterGap: Entry[] = [];

@@ -10,14 +10,19 @@ import { bytesId, equalBytes } from '../../base/encoding/bytes';
 import { CommandError } from '../../base/failure';
 import type { Disk } from '../../base/ports/disk';
 import { EMPTY_AUTH_TABLE, ROOT, type AuthTable } from '../../store/auth';
-import type { EngineEntry, EngineSet, KvEngine } from '../../store/engine';
+import type { RepairOptions } from '../../raft';
+import type { AllRuns } from '../../raft/wal/assess';
+import type { MemberAddress } from '../../store/membership';
+import { readAll, type EngineEntry, type EngineSet, type KvEngine } from '../../store/engine';
 import { LevelRemains } from '../../store/engine/level/recovery/remains';
 import { asRange } from '../../store/key-range';
 import type { KeyRange, Revision } from '../../store/kv';
 import {
   authDifferences,
+  decodeMember,
   emptyApplied,
   NAMESPACE,
+  namespaceBounds,
   RecordWriter,
   SCHEMA_VERSION,
   type AppliedRecord,
@@ -30,7 +35,7 @@ import { checkedPieces } from '../state/save';
 import { hasSeenAuth } from '../../store/replica';
 import { writeSnapshotFile } from '../file/snapshot-file';
 import { assessState, LOST_VALUE, type Assessed, type LostChanges } from './assess';
-import { collect, layoutOf, nothingCollected } from './collect';
+import { collect, layoutOf, nothingCollected, type Collected } from './collect';
 import type { Cause, Doubts } from './doubts';
 import { afterRaise, readWal, replay, type WalTail } from './replay';
 import { isLive, putChanges, settle } from './settle';
@@ -55,8 +60,20 @@ export interface SalvageOptions {
   readonly madeMs: number;
   /** Accepts a snapshot without authentication, of a store that may have had it. */
   readonly allowAuthOff: boolean;
+  /** Other members, whose WALs fill the holes of its own. */
+  readonly from?: RepairOptions['from'];
+  /** Called once the files are read. It may throw to end the salvage. */
+  readonly onRemains?: (remains: SalvagedRemains) => void;
   readonly tuning?: StoreTuning;
   readonly onProgress?: OnProgress | undefined;
+}
+
+/** What is readable of a member's place in its cluster, which the snapshot leaves out. */
+export interface SalvagedRemains {
+  readonly position: AppliedRecord;
+  /** Empty if the damage may hide one that the position does not name either. */
+  readonly members: readonly MemberAddress[];
+  readonly wal: AllRuns | undefined;
 }
 
 /** Keys that may be missing, outdated, or deleted since. */
@@ -141,15 +158,16 @@ async function openRemains({ disk, convert }: SalvageOptions): Promise<LevelRema
 
 /** The best state that the files give, and the entries that follow it. */
 async function recoverState(
-  { disk, scratch, clusterId, memberId, onProgress }: SalvageOptions,
+  { disk, from, scratch, clusterId, memberId, onProgress, onRemains }: SalvageOptions,
   remains: LevelRemains,
 ): Promise<Assessed & { engine: KvEngine; tail: WalTail; peers: number }> {
-  const { entries: wal, tailAfter } = await readWal(disk);
+  const { entries: wal, runs, tailAfter } = await readWal(disk, { from, clusterId });
   const isInWal = (position: AppliedRecord): boolean => tailAfter(position).afterGap === undefined;
   const engine = await scratch.open();
   const collected = await collect({ remains, engine, isInWal, onProgress });
-  const assessed = await assessState(engine, collected, { clusterId, wal, onProgress });
   const { position } = collected;
+  onRemains?.({ position, members: await membersIn(engine, collected), wal: runs });
+  const assessed = await assessState(engine, collected, { clusterId, wal, onProgress });
   const peers = position.configuration.voters.filter((id) => id !== memberId).length;
   const { hasKeys, isAuthInDoubt, leases, commands, values } = assessed.doubts;
   const isWalWhole = isInWal(position) && isInWal(emptyApplied());
@@ -160,6 +178,16 @@ async function recoverState(
   const empty = await scratch.create();
   const start = await assessState(empty, nothingCollected(), { clusterId, wal });
   return { ...start, engine: empty, tail: tailAfter(emptyApplied()), peers };
+}
+
+async function membersIn(
+  engine: KvEngine,
+  { holes, position }: Collected,
+): Promise<MemberAddress[]> {
+  const records = await readAll(engine, namespaceBounds(NAMESPACE.member));
+  // A readable configuration names all members, so it shows what a hole may hide.
+  const isWhole = !holes.hasAny(NAMESPACE.member) || position.configuration.voters.length > 0;
+  return isWhole ? records.map(({ key, value }) => decodeMember('', key, value)) : [];
 }
 
 /** Lists the keys whose values no entry has replaced. Each comes with its older version, if any. */

@@ -7,16 +7,22 @@ import { isVacant } from '../../base/files/vacant';
 import { RealDisk } from '../../base/node';
 import { lockForReading } from '../../base/node/disk/directory-lock';
 import { inspectLog } from '../../raft';
-import { salvageDamaged, type SalvageReport } from '../damaged/salvage-damaged';
+import {
+  salvageDamaged,
+  type SalvageOptions,
+  type SalvageReport,
+} from '../damaged/salvage-damaged';
 import type { OnProgress } from '../file/progress';
 import { isCorruption } from '../../store/errors';
 import { openCurrentLayout } from '../../store/legacy';
 import {
+  lacksData,
   lockMemberDirectory,
   readMemberFile,
   requireMemberFile,
 } from '../../setup/data-dir/member-file';
 import type { MemberFile } from '../../setup/data-dir/member-file';
+import { etcdPaths } from '../../setup/data-dir/etcd/identity';
 import { memberDirectories } from '../../setup/data-dir/member-directories';
 import { withMemberStorage } from '../offline/open-member';
 import { prepareTarget } from './snapshot-target';
@@ -24,19 +30,32 @@ import { prepareTarget } from './snapshot-target';
 export interface SalvageSettings {
   readonly allowAuthOff?: boolean;
   readonly force?: boolean;
+  /** The directories of other members. They are only read. */
+  readonly from?: readonly string[];
 }
 
-/** Works in a temporary directory beside `target`, since that of the system may be memory. */
+/** Checks the target, and locks the member for reading. */
 export async function salvageDirectory(
   directory: string,
   target: string,
-  { allowAuthOff = false, force = false }: SalvageSettings,
+  { allowAuthOff = false, force = false, from = [] }: SalvageSettings,
   onProgress?: OnProgress,
 ): Promise<SalvageReport> {
   const root = onlyMember(directory);
   const identity = await identityOf(root);
   await checkTarget(target, [directory, root], force);
   const lock = await lockMemberDirectory({ lock: () => lockForReading(root) }, root, 'salvage');
+  const others = from.map((location) => ({ location, disk: new RealDisk(location) }));
+  const options = { location: root, target, allowAuthOff, from: others, onProgress };
+  return salvageLocked(root, identity, options).finally(() => lock.release());
+}
+
+/** Works in a temporary directory beside the target, since that of the system may be memory. */
+export async function salvageLocked(
+  root: string,
+  identity: MemberFile,
+  given: Omit<SalvageOptions, keyof MemberFile | 'disk' | 'scratch' | 'convert' | 'madeMs'>,
+): Promise<SalvageReport> {
   const disk = new RealDisk(root);
   let scratch: string | undefined;
   let converted: RealDisk | undefined;
@@ -45,13 +64,13 @@ export async function salvageDirectory(
   };
   process.once('exit', remove);
   try {
-    scratch = mkdtempSync(`${resolve(target)}.salvaging-`);
+    scratch = mkdtempSync(`${resolve(given.target)}.salvaging-`);
     const copy = join(scratch, 'converted');
     const convert = async (): Promise<RealDisk> => {
       await convertCopy(root, copy, identity);
       return (converted = new RealDisk(copy));
     };
-    const options = { ...identity, disk, location: root, target, allowAuthOff, onProgress };
+    const options = { ...identity, ...given, disk };
     return await withMemberStorage(scratch, identity, ({ engines, clock }) =>
       salvageDamaged({ ...options, convert, scratch: engines, madeMs: clock.wallMs() }),
     );
@@ -60,13 +79,12 @@ export async function salvageDirectory(
     await converted?.close();
     remove();
     await disk.close();
-    await lock.release();
   }
 }
 
-/** Each segment of the WAL has the IDs too, so a corrupt `member.json` loses nothing. */
-async function identityOf(root: string): Promise<MemberFile> {
-  if (readMemberFile(root) !== 'damaged' || !existsSync(join(root, 'wal'))) {
+/** Each segment of the WAL has the IDs too, so a lost `member.json` loses nothing. */
+export async function identityOf(root: string): Promise<MemberFile> {
+  if (typeof readMemberFile(root) === 'object' || !existsSync(join(root, 'wal'))) {
     return requireMemberFile(root);
   }
   const disk = new RealDisk(root);
@@ -90,9 +108,12 @@ async function convertCopy(root: string, copy: string, identity: MemberFile): Pr
   }
 }
 
-function onlyMember(directory: string): string {
+/** The member's own directory, in one that a user has named. */
+export function onlyMember(directory: string): string {
   const [root = directory, ...others] = memberDirectories(directory);
-  if (others.length === 0) return root;
+  const { directory: ofEtcd } = etcdPaths({ dataDir: root });
+  // Its identity is missing.
+  if (others.length === 0) return lacksData(root) && !lacksData(ofEtcd) ? ofEtcd : root;
   throw new CommandError(
     `${directory} has ${others.length + 1} members, and a corrupt one rebuilds its state from ` +
       `the others when it starts. To salvage one anyway, specify its directory, such as ${root}.`,

@@ -23,7 +23,10 @@ import { StateStore } from '../../store/state';
 import { walOptions, type OfflineMember } from './offline-member';
 
 /** Where missing entries may come from, and whether they may be given up. */
-export type RepairChoices = Pick<RepairOptions, 'from' | 'isLossAccepted' | 'forget'>;
+export type RepairChoices = Pick<
+  RepairOptions,
+  'from' | 'isLossAccepted' | 'lossRemedy' | 'forget'
+>;
 
 /** Changes nothing if the WAL is intact and reaches the position that `readApplied` returns. */
 export async function repairWal(
@@ -46,7 +49,7 @@ export async function repairWal(
 }
 
 /** Up to 0.5.0, a repair that ended between two renames left no WAL. Puts the corrupt one back. */
-async function undoInterruptedRepair({ disk }: Pick<OfflineMember, 'disk'>): Promise<void> {
+export async function undoInterruptedRepair({ disk }: Pick<OfflineMember, 'disk'>): Promise<void> {
   const names = await disk.list('');
   const kept = names.filter((name) => /^wal\.damaged-\d+$/.test(name));
   const last = kept.sort((a, b) => a.length - b.length).at(-1);

@@ -39,7 +39,7 @@ export interface RestorePlan {
 }
 
 /** The cluster that a member is restored for. */
-export interface NewCluster extends Pick<RestoreTarget, 'memberCount' | 'isEmbedded'> {
+export interface NewCluster extends Pick<RestoreTarget, 'memberCount' | 'isEmbedded' | 'position'> {
   /** Called after the whole snapshot was read, so that the IDs may depend on its digest. */
   readonly identify: () => RestoredCluster;
 }
@@ -93,11 +93,11 @@ async function verifiedFile(path: string, onProgress?: OnProgress): Promise<Stre
 export async function restoreState(
   { engines, tuning }: Pick<OfflineMember, 'engines' | 'tuning'>,
   { snapshot, revision }: RestorePlan,
-  { memberCount, isEmbedded, identify }: NewCluster,
+  { memberCount, isEmbedded, position: start, identify }: NewCluster,
   onProgress?: OnProgress,
 ): Promise<RestoredState> {
   const engine = await engines.open();
-  const options = { engine, memberCount, isEmbedded, revision, tuning };
+  const options = { engine, memberCount, isEmbedded, position: start, revision, tuning };
   const onBytes = (bytes: number): void => onProgress?.('restoring', bytes);
   const restore = await (snapshot instanceof ForeignSnapshot
     ? restoreForeign(snapshot, options, onBytes)

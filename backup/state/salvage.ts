@@ -67,8 +67,8 @@ async function applyLog(copy: OfflineMember, served: { current: StateStore }): P
     await wal.close();
     throw new CommandError(
       `The WAL in ${location} lacks index ${wal.log.lastIndex() + 1} to ${wal.lostEnd.index}. ` +
-        'Use another member, or a backup. To accept that loss, start the member normally, stop ' +
-        `it, run \`keelson wal repair --accept-loss ${quoteForShell(location)}\`, and retry.`,
+        'Use another member, or a backup. To accept that loss, restore the file that ' +
+        `\`keelson snapshot salvage ${quoteForShell(location)} FILE\` saves.`,
     );
   }
   const stateMachine = new Applier(served);

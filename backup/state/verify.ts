@@ -29,7 +29,7 @@ const LOG_REMEDY =
   'says what is lost and how to go on';
 const STATE_REMEDY =
   'start the member to rebuild its state from a peer. In a single-member cluster, restore the ' +
-  'latest backup (keelson snapshot restore), or what keelson snapshot salvage saves';
+  'latest backup (keelson snapshot restore), or go on with what is readable (keelson repair)';
 
 /**
  * Reads every record; throws a `CommandError` that names the corruption and its remedy. A `blank`
@@ -48,7 +48,9 @@ export async function verifyMember(
   const state = await verifyState(member, log, onProgress);
   if (typeof state === 'string') {
     if (!(await member.disk.list('')).includes('wal')) return 'blank';
-    throw damagedState(`the database is ${state}`);
+    const hasWholeLog = log.segments.length > 0 && log.log.firstIndex() === 1;
+    const remedy = hasWholeLog ? 'start the member: it rebuilds the state from its WAL' : undefined;
+    throw damagedState(`the database is ${state}`, remedy);
   }
   if (!(await isLogDeferred(member.disk, state.index))) checkBothFit(log, state);
   // An installed snapshot may be ahead of the log.
@@ -150,6 +152,6 @@ function checkBothFit(
   );
 }
 
-function damagedState(what: string): CommandError {
-  return new CommandError(`CORRUPT STATE: ${what}; ${STATE_REMEDY}.`);
+function damagedState(what: string, remedy = STATE_REMEDY): CommandError {
+  return new CommandError(`CORRUPT STATE: ${what}; ${remedy}.`);
 }

@@ -1,8 +1,12 @@
 /** The names that a store's member writes in its directory. All others may be a project's. */
 
+/** Where `keelson repair` works. */
+export const REPAIR_FOLDER = 'keelson.repairing';
+
 /** macOS ignores the case. */
 const NAMES = [
   /^(lock|state|shared|rejected|member(-hints)?\.json|wal(\.new|\.damaged-\d+)?)$/i,
+  /^(keelson\.repairing|before-repair(\.json)?(-\d+)?)$/i,
   // Up to 0.10.0.
   /^(removed|never-started|healing-id|provisional-revision)$/i,
   /^(first-start|unproven|rebuilt|auth-seen|client-urls|peers|peer-(access|runs))\.json$/i,

@@ -140,7 +140,7 @@ t.test('a single member is told what is lost, and nothing changes', async (t) =>
   const files = machine.disk.snapshot();
   const { message } = await refusal(open(machine, 5, SOLE));
   t.match(message, 'not applied: index 9 to 10, 20. Going on from index 8 loses index 9 to 30.');
-  t.match(message, "`keelson wal repair --accept-loss '/a b'`");
+  t.match(message, "`keelson repair '/a b'`");
   t.same(machine.disk.snapshot(), files);
 });
 
@@ -164,7 +164,7 @@ t.test('an end that may hide a vote is never passed', async (t) => {
   const { machine, wal } = await filled('end');
   const intact = machine.disk.snapshot();
   t.match((await refusal(open(machine, 31, TWO))).message, /ends at index 30.*member remove/);
-  t.match((await refusal(open(machine, 31, SOLE))).message, /after index 31.*--accept-loss/);
+  t.match((await refusal(open(machine, 31, SOLE))).message, /after index 31.*keelson repair/);
   machine.disk.restore(intact);
   punch(machine, [9]);
   const bytes = machine.disk.inode(machine.path(wal)).current;
@@ -252,7 +252,11 @@ t.test('entries from a time with peers do not count as committed', async (t) => 
   await machine.save(before, [change(entry(4, 2), 'remove')], hardState(2, 4));
   const bytes = machine.disk.inode(machine.path(before)).current;
   machine.disk.flip(machine.path(before), Buffer.from(bytes).indexOf(entry(3, 2).data), 1);
-  await t.rejects(open(machine, 1, SOLE), /--accept-loss/, 'entry 3 of term 1 is not the lost one');
+  await t.rejects(
+    open(machine, 1, SOLE),
+    /keelson repair/,
+    'entry 3 of term 1 is not the lost one',
+  );
 });
 
 t.test('accepting a loss forgets no member unless it is named', async (t) => {
@@ -310,7 +314,7 @@ t.test('a single member without any readable segment is repaired from its state'
       repairLog({ ...optionsOf(machine, 12, voters), isLossAccepted }),
     );
   await t.rejects(repair(TWO, true), /member remove/);
-  await t.rejects(repair(SOLE, false), /after index 12 are lost.*--accept-loss/);
+  await t.rejects(repair(SOLE, false), /after index 12 are lost.*keelson repair/);
   t.match(await repair(SOLE, true), { lastIndex: 12, isComplete: false });
   t.equal((await open(machine, 12, SOLE)).log.lastIndex(), 12);
 });

@@ -8,23 +8,21 @@ const MOUNT_OR_REPLACE =
   'single-member cluster,';
 
 /** The operator's recovery options, safest first. */
-export const REPLACE_MEMBER = `${MOUNT_OR_REPLACE} keelson wal repair --accept-loss keeps the readable part`;
+export const REPLACE_MEMBER = `${MOUNT_OR_REPLACE} keelson repair keeps the readable part`;
 
 /** For a member without any segment, which leaves nothing to repair. */
 export const MISSING_LOG_REMEDY =
-  `${MOUNT_OR_REPLACE} run keelson snapshot restore with a backup, or with this directory, ` +
-  'whose state may lack the last writes';
+  `${MOUNT_OR_REPLACE} restore a backup, or run keelson repair, which goes on with the state. ` +
+  'That may lack the last writes';
 
 /** For a state that the log does not continue, which no repair of the log changes. */
-export const MISMATCHED_STATE_REMEDY =
-  `${MOUNT_OR_REPLACE} run keelson snapshot restore with a backup. Without one, ` +
-  'keelson snapshot salvage saves what is left';
+export const MISMATCHED_STATE_REMEDY = `${MOUNT_OR_REPLACE} restore a backup, or go on with what is left: keelson repair`;
 
 /** For a single member, whose missing entries no peer has. */
 export function acceptLossRemedy(location: string): string {
   return (
-    'Restore a backup, or accept that loss with ' +
-    `\`keelson wal repair --accept-loss ${quoteForShell(location)}\`, which keeps a copy of the WAL`
+    'Restore a backup, or go on with what is readable: ' +
+    `\`keelson repair ${quoteForShell(location)}\`, which keeps the old files`
   );
 }
 

@@ -27,9 +27,11 @@ export interface RepairOptions
     AssessOptions,
     Pick<WalOptions, 'clusterId' | 'memberId' | 'clock' | 'random' | 'logger' | 'segmentBytes'> {
   /** The directories of other members, with their logs under the same name. They are only read. */
-  readonly from?: readonly { readonly disk: Disk; readonly location: string }[];
+  readonly from?: readonly { readonly disk: Disk; readonly location: string }[] | undefined;
   /** False rejects a repair that would lose entries. Default true. */
   readonly isLossAccepted?: boolean;
+  /** @internal With peers: the last resort, if it is not `--accept-loss`. */
+  readonly lossRemedy?: string;
   /** The IDs of members that are gone for good, and whose addition may be lost. */
   readonly forget?: readonly string[];
 }
@@ -82,11 +84,11 @@ function checkLoss(found: Assessment, options: RepairOptions): void {
     checkMembers(found, options);
     return;
   }
-  const first = hasPeers
+  const remedy = hasPeers
     ? 'Name every other member with --from, and repair them first. If none has those entries and ' +
-      'no leader is elected, pass'
-    : 'To accept that, pass';
-  throw rejected(`${describeLoss(found)}. Nothing was changed. ${first} --accept-loss`);
+      `no leader is elected, ${options.lossRemedy ?? 'pass --accept-loss'}`
+    : 'To go on with what is readable, run keelson repair on this directory';
+  throw rejected(`${describeLoss(found)}. Nothing was changed. ${remedy}`);
 }
 
 /** Members that this one forgets could go on with the lost entries, as a second cluster. */
@@ -124,8 +126,9 @@ async function unreadableLog(options: RepairOptions): Promise<AllRuns> {
   return { header, runs: [], hardState, isEndIntact: false, lostEnd: undefined };
 }
 
-async function foreignRuns(
-  { from = [], directory, clusterId }: RepairOptions,
+/** The readable runs of other members. Throws for one of another cluster. */
+export async function foreignRuns(
+  { from = [], directory, clusterId }: Pick<RepairOptions, 'from' | 'directory' | 'clusterId'>,
   own: readonly Run[],
 ): Promise<Run[]> {
   const runs: Run[] = [];

@@ -110,7 +110,7 @@ t.test('R70 the error names the lost entries, and a repair gets past it', async 
     const { message } = await refusal(start(2));
     t.match(message, 'synced-end shows that it was synced up to index 7');
     t.match(message, `Going on from index ${kept} loses index ${kept === 6 ? 7 : '6 to 7'} and`);
-    t.match(message, 'keelson wal repair --accept-loss dir');
+    t.match(message, 'keelson repair dir');
     await t.rejects(start(2, [LOG_MEMBER, '00000000000000a2']), /member remove/);
     const options = optionsOf(machine, 2);
     await t.rejects(run(repairLog({ ...options, isLossAccepted: false })), /Nothing was changed/);

@@ -3,7 +3,9 @@
  * is written before both, so it has the phase `new` until the log exists.
  */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { CommandError } from '../../base/failure';
+import { REPAIR_FOLDER } from '../../base/files/member-entries';
 import { describeLossRemedy } from '../../raft/identity/loss-remedy';
 import type { MemberAddress } from '../../store/membership';
 import { checkMemberDirectory, lacksData, readMemberFile } from './member-file';
@@ -72,6 +74,9 @@ export function rejectLostData(
   if (!(isKnown || hasHadLog(directory)) || !lacksData(directory)) return;
   // The data may be one level down.
   if (isKnown && existsSync(directory)) checkMemberDirectory(directory, 'rejected');
+  if (existsSync(join(directory, REPAIR_FOLDER))) {
+    throw new CommandError(`A repair of ${directory} was interrupted. Run keelson repair again.`);
+  }
   const loss = `The data of ${member.name} in ${directory} is missing, though the member has run.`;
   throw new CommandError(
     member.peers.length > 1

@@ -1,6 +1,7 @@
 /** `member.json` in the directory of a member: whose data lies there. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { moveSync } from '../../base/files/durable';
 import { isMemberEntry, isVolumeEntry } from '../../base/files/member-entries';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode } from '../../base/node/errors';
@@ -121,6 +122,11 @@ export function writeMemberFile(directory: string, member: MemberFile): void {
   writePrivateFile(join(directory, IDENTITY.file), seal(record));
 }
 
+/** Renames a damaged file, if there is one, so that a new one can be written. */
+export function setMemberFileAside(directory: string, target: string): void {
+  if (readMemberFile(directory) === 'damaged') moveSync(join(directory, IDENTITY.file), target);
+}
+
 /** The caller must hold the directory's lock. */
 export function updateMemberFile(directory: string, changes: Partial<MemberFile>): void {
   writeMemberFile(directory, { ...requireMemberFile(directory), ...changes });
@@ -154,7 +160,9 @@ export function checkMemberDirectory(directory: string, otherFiles: OtherFiles):
   const path = join(directory, name);
   const remedy = hasMemberFile(path)
     ? "It holds a member's data, so keep it. Use it as the directory, or move its contents up."
-    : "Choose a store's own directory, or a new one.";
+    : lacksData(directory)
+      ? "Choose a store's own directory, or a new one."
+      : 'If a single member has lost that file, run keelson repair.';
   throw new CommandError(
     `${directory} is not a member directory: it is not empty and has no member.json. ` +
       `${path} is in the way. ${remedy}`,

@@ -71,6 +71,7 @@ const WIRING: readonly string[] = [
   'backup/etcd/',
   'backup/read/',
   'backup/save/',
+  'backup/repair/',
   'backup/restore/',
   'backup/schedule/',
   'backup/test-support/',

@@ -75,6 +75,7 @@ function registerSalvage(snapshot: Command): void {
         '`keelson snapshot restore`. The command lists the keys that may be missing or ' +
         "outdated, and needs room for twice the member's state beside FILE.",
     )
+    .option('--from <dirs...>', 'fill holes in its WAL from the WALs of these other members')
     .option('--allow-auth-off', 'save it without authentication if the damage has lost that')
     .option('--force', 'replace FILE if it exists')
     .addOption(outputOption())

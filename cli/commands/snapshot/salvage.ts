@@ -40,9 +40,16 @@ function printAsJson(file: string, report: SalvageReport): void {
 }
 
 function printReport(file: string, report: SalvageReport): void {
-  const { isComplete, revision, keys, bytes, ranges, losses, damage, peers } = report;
+  const { revision, keys, bytes, damage, peers } = report;
   for (const line of damage) print(line);
   print(`${file} saved: revision ${revision}, ${keys} keys, ${bytes} bytes, no history`);
+  printLosses(report);
+  if (peers > 0) print('The other members of its cluster may have later writes.');
+  print('Restore it into a new directory with keelson snapshot restore.');
+}
+
+/** Prints whether a salvage is complete, and otherwise what it may lack. */
+export function printLosses({ isComplete, ranges, losses }: SalvageReport): void {
   if (isComplete) print('Complete: it has all keys, leases, users and roles of the member.');
   else if (ranges.length === 0) print('PARTIAL: it has all keys of the member.');
   else print('PARTIAL: keys in these ranges may be missing, outdated, or deleted since.');
@@ -52,8 +59,6 @@ function printReport(file: string, report: SalvageReport): void {
     for (const range of caused) print(`  ${describeRange(range)} (${range.savedKeys} saved)`);
   }
   for (const line of losses) print(line);
-  if (peers > 0) print('The other members of its cluster may have later writes.');
-  print('Restore it into a new directory with keelson snapshot restore.');
 }
 
 /** A key with a zero byte appended is the one right after that key. */

@@ -19,10 +19,11 @@ export function registerWal(program: Command): void {
     .description(
       'Repair a WAL whose member cannot recover by itself.\n\n' +
         'DIR is the directory of a stopped member of a store, or of startRaftNode. Without ' +
-        '--accept-loss, it only makes a repair that loses nothing. It keeps a copy of the old WAL.',
+        '--accept-loss, it only makes a repair that loses nothing. It keeps a copy of the old WAL. ' +
+        'For a single member, use `keelson repair`.',
     )
     .option('--from <dirs...>', 'fill holes from the WALs of these other members')
-    .option('--accept-loss', 'give up the entries from the first hole on')
+    .option('--accept-loss', 'for startRaftNode: give up the entries from the first hole on')
     .option('--forget <ids...>', 'with --accept-loss, give up the addition of these members')
     .action(async (directory: string, flags: WalRepairFlags) =>
       tool().runWalRepair(directory, flags),

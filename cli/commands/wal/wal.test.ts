@@ -1,5 +1,5 @@
 /** `keelson wal` on the files of members that do not run (R63, R66). */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -18,14 +18,16 @@ import {
   type Term,
 } from '../../../raft';
 import { encodeConfChange } from '../../../raft/core';
+import { encodeSnapshotFile, SNAPSHOT_FILE } from '../../../raft/embedded/snapshot-file';
 import { openOrHealWal } from '../../../raft/wal/heal';
 import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { StateStore } from '../../../store/state';
-import { punchHoles } from '../../../raft/test-support/holes';
 import { startRaftNode } from '../../../runtime/raft-entry';
 import { openStore } from '../../../runtime/store-entry';
 import { reserveAddress } from '../../../base/test-support/free-ports';
+import { runRepair } from '../repair/repair';
 import { registerWal } from './command';
+import { outputOf, punch } from './test-support';
 import { runWalInspect, runWalRepair } from './wal';
 
 const CLUSTER = '00000000000000c1';
@@ -82,39 +84,20 @@ async function damageEntry(root: string, disk: RealDisk, index: number): Promise
   writeFileSync(path, bytes);
 }
 
-/** What a command prints, and how it ends. */
-async function run(command: () => Promise<void>): Promise<string> {
-  // eslint-disable-next-line @typescript-eslint/unbound-method -- put back as it was
-  const { write } = process.stdout;
-  let text = '';
-  process.stdout.write = (chunk: string) => {
-    text += chunk;
-    return true;
-  };
-  try {
-    await command();
-  } catch (error) {
-    text += error instanceof Error ? error.message : String(error);
-  } finally {
-    process.stdout.write = write;
-  }
-  return text;
-}
-
 t.test('inspect names segments, batches and the first damage (R63)', async (t) => {
   const { root, disk } = await memberDirectory(t);
-  const good = await run(() => runWalInspect(root));
+  const good = await outputOf(() => runWalInspect(root));
   t.match(good, /readable: entries 1 to 10; term 1, vote 00000000000000a1, commit index 9/);
   t.match(good, /batch 5, 1 records, last index 4/);
   t.match(good, /no corruption/);
   await damageEntry(root, disk, 6);
-  const bad = await run(() => runWalInspect(join(root, 'wal')));
+  const bad = await outputOf(() => runWalInspect(join(root, 'wal')));
   t.equal(process.exitCode, 1);
   process.exitCode = 0;
   t.match(bad, /readable: entries 1 to 5/);
   t.match(bad, /CORRUPT: .*\.wal, byte \d+: invalid record, and a later batch follows/);
   t.match(bad, /past the corruption: index 10/);
-  t.match(await run(() => runWalInspect(tmpdir())), /No WAL found in .*member/);
+  t.match(await outputOf(() => runWalInspect(tmpdir())), /No WAL found in .*member/);
 });
 
 t.test('repair keeps what is readable, and what the store has (4.5 step 7)', async (t) => {
@@ -168,28 +151,33 @@ async function addState(root: string, disk: RealDisk): Promise<void> {
   await engines.close();
 }
 
-t.test('the command asks for consent, a member, damage and a store that knows it', async (t) => {
-  const { root, disk } = await memberDirectory(t);
-  const repair = (): Promise<string> => run(() => runWalRepair(root, { acceptLoss: true }));
-  t.match(await repair(), /no readable member.json/);
-  writeFileSync(
-    join(root, 'member.json'),
-    JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER }),
-  );
-  t.match(await repair(), /state\/ is missing/);
-  await addState(root, disk);
-  t.match(await repair(), /No corruption found/);
-  await damageEntry(root, disk, 6);
-  t.match(await run(() => runWalRepair(root, {})), /loses index 6 to 10.*pass --accept-loss/);
-  const lock = await disk.lock('');
-  t.match(await repair(), /locked by a running replica/);
-  if ('release' in lock) await lock.release();
-  // As after a power cut in a repair by 0.5.0.
-  await disk.rename('wal', 'wal.damaged-1');
-  await disk.makeDirectory('wal.new');
-  t.match(await repair(), /last index is 5.*At least 5 entries are lost/s);
-  t.match(await run(() => runWalInspect(root)), /no corruption/);
-});
+t.test(
+  'the command asks for a member, damage and a state, and a store gives up nothing',
+  async (t) => {
+    const { root, disk } = await memberDirectory(t);
+    const repair = (): Promise<string> => outputOf(() => runWalRepair(root, { acceptLoss: true }));
+    t.match(await repair(), /no readable member.json/);
+    writeFileSync(
+      join(root, 'member.json'),
+      JSON.stringify({ clusterId: CLUSTER, memberId: MEMBER }),
+    );
+    t.match(await repair(), /state\/ is missing/);
+    await addState(root, disk);
+    t.match(await repair(), /No corruption found/);
+    await damageEntry(root, disk, 6);
+    t.match(
+      await outputOf(() => runWalRepair(root, {})),
+      /loses index 6 to 10.*run keelson repair/,
+    );
+    const lock = await disk.lock('');
+    t.match(await repair(), /locked by a running replica/);
+    if ('release' in lock) await lock.release();
+    // As after a power cut in a repair by 0.5.0.
+    await disk.rename('wal', 'wal.damaged-1');
+    await disk.makeDirectory('wal.new');
+    t.match(await repair(), /loses index 6 to 10.*Nothing was changed/);
+  },
+);
 
 t.test('a repair puts no empty log in the place of a missing one', async (t) => {
   const { root, disk } = await memberDirectory(t);
@@ -200,7 +188,7 @@ t.test('a repair puts no empty log in the place of a missing one', async (t) => 
   await addState(root, disk);
   for (const name of await disk.list('wal')) await disk.remove(`wal/${name}`);
   t.match(
-    await run(() => runWalRepair(root, { acceptLoss: true })),
+    await outputOf(() => runWalRepair(root, { acceptLoss: true })),
     /No WAL segments found.*nothing to repair/,
   );
   t.same(await disk.list('wal'), []);
@@ -220,25 +208,24 @@ t.test('--forget takes the IDs that the rejection names', async (t) => {
   const owner = { location: root, applied: meta(1) };
   await (await openOrHealWal(walOptions(disk), owner)).close();
   const repair = (...flags: string[]): Promise<string> =>
-    run(async () => {
+    outputOf(async () => {
       const program = new Command().exitOverride();
       registerWal(program);
       await program.parseAsync(['wal', 'repair', root, ...flags], { from: 'user' });
     });
+  t.match(await repair('--accept-loss'), /snapshot salvage DIR FILE .* restore all members/);
+  rmSync(join(root, 'member.json'));
+  const snapshot = { clusterId: CLUSTER, name: 'a', meta: meta(1), isInstalled: false };
+  const table = { members: [], removed: [], founders: [] };
+  writeFileSync(
+    join(root, SNAPSHOT_FILE),
+    encodeSnapshotFile({ ...snapshot, table, state: new Uint8Array() }),
+  );
   t.match(await repair('--accept-loss'), `pass --forget ${added.join(' ')}`);
   t.match(await repair('--accept-loss', '--forget', added[0]!), `pass --forget ${added.join(' ')}`);
   t.match(await repair('--forget', ...added), 'Nothing was changed');
   t.match(await repair('--forget', ...added, '--accept-loss'), 'last index is 5');
 });
-
-/** Erases an entry from the log in a member's directory. */
-function punch(root: string, index: number): void {
-  for (const name of readdirSync(join(root, 'wal')).filter((each) => each.endsWith('.wal'))) {
-    const bytes = readFileSync(join(root, 'wal', name));
-    punchHoles(bytes, [index], 'next');
-    writeFileSync(join(root, 'wal', name), bytes);
-  }
-}
 
 t.test('a single member of startRaftNode goes on by the command in its error', async (t) => {
   const directory = t.testdir();
@@ -261,8 +248,8 @@ t.test('a single member of startRaftNode goes on by the command in its error', a
   punch(directory, 10);
   const message = await start().then(String, String);
   const [, last = '', named = ''] =
-    /loses index 10 to (\d+).*--accept-loss (.*)`/.exec(message) ?? [];
-  t.match(await run(() => runWalRepair(named, { acceptLoss: true })), `lost: 10 to ${last}.`);
+    /loses index 10 to (\d+).*keelson repair (.*)`/.exec(message) ?? [];
+  t.match(await outputOf(() => runRepair(named, {})), `lost: 10 to ${last}.`);
   const second = await start();
   t.equal(await second.propose('x'), 20 - (Number(last) - 9) + 1);
   await second.stop();
@@ -279,23 +266,4 @@ t.test('a store that has applied the entries of a hole starts with all its keys'
   t.same(await second.list({ prefix: '/' }), before);
   await second.close();
   t.ok(readdirSync(directory).includes('wal.damaged-1'));
-});
-
-t.test('a store that is behind a hole goes on by the command in its error', async (t) => {
-  const root = t.testdir();
-  const directory = join(root, 'member');
-  await (await openStore({ directory })).close();
-  cpSync(join(directory, 'state'), join(root, 'early'), { recursive: true });
-  const first = await openStore({ directory });
-  for (let i = 0; i < 20; i++) await first.put(`/${i}`, 'x');
-  await first.close();
-  rmSync(join(directory, 'state'), { recursive: true });
-  cpSync(join(root, 'early'), join(directory, 'state'), { recursive: true });
-  punch(directory, 15);
-  const message = await openStore({ directory }).then(String, String);
-  const [, last, named = ''] = /loses index 15 to (\d+).*--accept-loss (.*)`/.exec(message) ?? [];
-  t.match(await run(() => runWalRepair(named, { acceptLoss: true })), `lost: 15 to ${last}.`);
-  const second = await openStore({ directory });
-  t.equal((await second.list({ prefix: '/' })).keyValues.length, 20 - (Number(last) - 14));
-  await second.close();
 });

@@ -12,7 +12,7 @@ import { warningLogger } from '../../output/warning-logger';
 import { print } from '../../output/print';
 
 export interface WalRepairFlags {
-  readonly acceptLoss?: boolean;
+  readonly acceptLoss?: boolean | 'ifAlone';
   readonly from?: readonly string[];
   readonly forget?: readonly string[];
 }
@@ -35,7 +35,7 @@ export async function runWalInspect(directory: string): Promise<void> {
 export async function runWalRepair(directory: string, flags: WalRepairFlags): Promise<void> {
   const root = resolve(directory);
   const from = (flags.from ?? []).map((other) => resolve(other));
-  const options = { from, isLossAccepted: flags.acceptLoss === true, forget: flags.forget ?? [] };
+  const options = { from, acceptLoss: flags.acceptLoss ?? false, forget: flags.forget ?? [] };
   const result = await repairMemberWal(root, options, warningLogger(root));
   print(
     `Repaired the WAL: its last index is ${result.lastIndex}. The old files are in ` +
@@ -54,7 +54,7 @@ function describeOutcome({ isComplete, hasPeers, lastIndex, lostEntries }: Repai
     'and just enough others for a quorum, and the rest once there is a leader.';
   return (
     `At least ${lostEntries} entries are lost: ${lastIndex + 1} to ${lastIndex + lostEntries}. ` +
-    "A store's revisions will be reused, so restart all clients, including API servers." +
+    'New entries will get those indexes.' +
     ' If those entries added a member, stop it and move its data aside before you start this one.' +
     (hasPeers ? order : '')
   );

@@ -1,5 +1,5 @@
 /** Scheduled backups of a real cluster: a failure, the recovery, and a restore. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -73,6 +73,43 @@ t.test('a failing backup is visible and harmless, and a later one restores', asy
   t.equal((await keelson([...restore, '--data-dir', dataDir])).exitCode, 0);
   const restored = await ProcessCluster.start(small, { dataDir });
   t.match((await restored.kv('get', '/a').finally(() => restored.destroy())).stdout, 'backed up');
+});
+
+t.test('a single member stops on an old copy, also one from before a repair', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'keelson-backups-'));
+  t.teardown(() => rmSync(root, { recursive: true, force: true }));
+  const small = ['--replicas=1', '--apiservers=0'];
+  const flags = [`--backup-dir=${join(root, 'backups')}`, '--backup-interval=1s'];
+  const cluster = await ProcessCluster.start([...small, ...flags]);
+  t.teardown(() => cluster.destroy());
+  const member = join(cluster.dataDir, 'replica-1');
+  const copy = join(root, 'copy');
+  const stopAfterBackup = async (value: string): Promise<void> => {
+    await cluster.kv('put', '/a', value);
+    const saves = () => cluster.output.split('backup saved').length;
+    const enough = saves() + 2;
+    await eventually('a backup', () => Promise.resolve(saves() >= enough || undefined));
+    await cluster.stop();
+  };
+  const startOnCopy = async (): Promise<string> => {
+    rmSync(member, { recursive: true });
+    cpSync(copy, member, { recursive: true });
+    const { exitCode, stderr } = await keelson(['up', ...small, '--data-dir', cluster.dataDir]);
+    t.equal(exitCode, 1);
+    return /is an old copy.*`keelson repair (\S+)`/.exec(stderr)?.[1] ?? stderr;
+  };
+  await cluster.kv('put', '/a', 'old');
+  await cluster.stop();
+  cpSync(member, copy, { recursive: true });
+  await cluster.up(small);
+  await stopAfterBackup('lost');
+  const lost = readdirSync(join(root, 'backups'));
+  t.match(await keelson(['repair', await startOnCopy()]), { exitCode: 0, stdout: /Complete/ });
+  await cluster.up(small);
+  t.match((await cluster.kv('get', '/a')).stdout, 'old');
+  await stopAfterBackup('repaired');
+  for (const name of lost) rmSync(join(root, 'backups', name));
+  t.equal(await startOnCopy(), member);
 });
 
 const skip = (!isLongRun && LONG_RUN_ONLY) || (process.platform !== 'linux' && 'needs 127.0.0.0/8');

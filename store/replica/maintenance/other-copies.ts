@@ -11,7 +11,7 @@ export type FindOtherCopies = (rewritten: string) => Promise<OtherFiles>;
 export type EraseLog = () => () => Promise<readonly string[]>;
 
 const WAL = 'wal';
-const WAL_COPY = /^wal\.damaged-\d+$/;
+const WAL_COPY = /^(wal\.damaged-\d+|before-repair(-\d+)?|keelson\.repairing)$/;
 
 /** Looks among the engines, beside the log, and wherever the member's owner keeps copies. */
 export function otherCopiesFinder(

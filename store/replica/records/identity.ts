@@ -29,7 +29,7 @@ export const IDENTITY: RecordFormat<IdentityRecord | 'damaged'> = {
 export function describeCorruptFile(directory: string): string {
   return (
     `${join(directory, IDENTITY.file)} is corrupt. Replace this member if it has peers. ` +
-    'Otherwise save its data with keelson snapshot salvage, and restore that file.'
+    'Otherwise run keelson repair.'
   );
 }
 

@@ -46,6 +46,8 @@ export interface RestoreTarget {
   readonly isEmbedded?: boolean | undefined;
   /** Above the revision of the snapshot, or equal to it to keep the history. */
   readonly revision: Revision;
+  /** The entry after which the log begins, for a member that has had one before. */
+  readonly position?: Pick<AppliedRecord, 'index' | 'term'> | undefined;
   readonly tuning?: StoreTuning | undefined;
 }
 
@@ -130,6 +132,7 @@ export class RestoreWriter {
       // Not 0, so that a member that joins later gets a snapshot and not only the log.
       index: 1,
       term: 1,
+      ...this.#options.position,
       revision,
       compactRevision: keepsHistory ? saved.compactRevision : revision,
       stateHash,

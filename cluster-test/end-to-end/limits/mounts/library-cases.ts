@@ -168,7 +168,11 @@ void t.test('a repair of the WAL stays in its directory', async (t) => {
   const [segment = ''] = fs.readdirSync(join(directory, 'wal')).sort();
   fs.writeFileSync(join(directory, 'wal', segment), 'damage', { flag: 'r+' });
   await interrupt(t, directory, (mount) => {
-    const repaired = repairMemberWal(directory, { from: [], isLossAccepted: true }, logger);
+    const repaired = repairMemberWal(
+      directory,
+      { from: [], acceptLoss: false, forget: [] },
+      logger,
+    );
     // It has begun to take the lock.
     mount();
     return repaired;

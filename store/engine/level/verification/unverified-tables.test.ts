@@ -183,7 +183,7 @@ t.test('the only copy opens again despite a damaged table, and serves the others
     const options = { ...location, clock: new RealClock(), logger, isOnlyCopy: true };
     const engine = await openLevelEngine(options);
     t.match(engine.damage, CORRUPT);
-    t.match(error.args(), [[String, { cause: /checksum mismatch.*snapshot salvage/ }]]);
+    t.match(error.args(), [[String, { cause: /checksum mismatch.*keelson repair/ }]]);
     t.same(engine.getSync(utf8('c3')), Buffer.from(valueOf('c3')));
     t.throws(() => engine.getSync(utf8('e0')), CORRUPT);
     await engine.close();
