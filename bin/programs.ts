@@ -1,8 +1,8 @@
-/** The source of `main.js`. The command and the libraries' threads share most of their code. */
+/** The source of `main.js`. The command and the libraries' helpers share most of their code. */
 import { workerData } from 'node:worker_threads';
 import type { KitProgram } from '../testing/kit-thread';
 
-const program = workerData as KitProgram | 'restore' | null;
+const program = (process.env['KEELSON_HELPER'] ?? workerData) as KitProgram | 'restore' | null;
 
 if (program === 'kit-server') require('../testing/worker/main');
 else if (program === 'kit-cluster') require('../testing/cluster/worker');

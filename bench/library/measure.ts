@@ -3,6 +3,8 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { builtPath } from '../../base/node/package-info';
+import { familyOf } from '../../testing/command/process-table';
+import { proportionalBytes } from '../harness/process-usage';
 import { median } from '../test-kit/measure';
 import { diskMib, type Project } from './install';
 import type { StoreModule } from './stores';
@@ -25,6 +27,8 @@ export const ROWS = {
   firstStartMs: 'import to first read, first run after an install, ms',
   startMs: 'import to first read, empty, ms',
   fullStartMs: 'import to first read, 100,000 keys, ms',
+  openMib: 'memory after the first read, MiB',
+  usedMib: 'memory after the sets and gets, MiB',
   sets: 'synced sets/s, one at a time',
   sets64: 'synced sets/s, 64 in flight',
   gets: 'gets/s, one at a time',
@@ -37,6 +41,7 @@ export type Sample = Readonly<Record<keyof typeof ROWS, number>>;
 
 interface Subject {
   readonly startMs: number;
+  readonly memoryMib: () => number;
   readonly run: (task: Task) => Promise<number>;
   readonly close: () => Promise<unknown>;
 }
@@ -61,9 +66,11 @@ export async function measure(side: Side, folder: string, signal: AbortSignal): 
 
   const subject = await open();
   const rates = {
+    openMib: subject.memoryMib(),
     sets: await subject.run('set'),
     sets64: await subject.run('set64'),
     gets: await subject.run('get'),
+    usedMib: subject.memoryMib(),
     increments: await counterRate(subject, [await open(), await open(), await open()]),
   };
   await subject.run('fill');
@@ -103,6 +110,8 @@ async function startSubject(
   };
   return {
     startMs: await response(),
+    memoryMib: () =>
+      familyOf(child.pid ?? 0).reduce((sum, pid) => sum + proportionalBytes(pid), 0) / 2 ** 20,
     run(task) {
       child.send(task);
       return response();

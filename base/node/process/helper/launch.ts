@@ -79,5 +79,7 @@ async function start(
 
 function mayStartProcess(): boolean {
   const { permission } = process as Partial<NodeJS.Process>;
+  // Deno's executable takes other arguments.
+  if ('Deno' in globalThis) return false;
   return permission?.has('child') !== false && !isPackaged() && !isRunByLoader();
 }

@@ -1,6 +1,7 @@
 /** The helper's side of `HelperCalls`. */
 import { Socket } from 'node:net';
 import { parentPort, type MessagePort } from 'node:worker_threads';
+import { lockOnBehalfOf } from '../../disk/directory-lock';
 import type { LocalLink } from '../../network/local-link';
 import { serveCall } from '../../thread/calls';
 import { postCopy } from '../../thread/post-copy';
@@ -14,8 +15,9 @@ export type HelperHost = object & { readonly accept?: (link: LocalLink) => void 
 
 /** Serves the program until that ends, or ends this helper. The host gets a way to log there. */
 export function serveProgram(createHost: (log: (line: string) => void) => HelperHost): void {
-  const isThread = programId() === undefined;
-  const bytes = isThread ? pipeOfThread(parentPort as MessagePort) : pipeOfProcess();
+  const program = programId();
+  if (program !== undefined) lockOnBehalfOf(program);
+  const bytes = program === undefined ? pipeOfThread(parentPort as MessagePort) : pipeOfProcess();
   const pipe: FramePipe<ToProgram, ToHelper> = new FramePipe(bytes, {
     onMessage: (message) => {
       if (message === 'ping') pipe.send(message);

@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { Workspace } from '../../../../cluster-test/launch/workspace';
 import type * as Entry from '../../../../runtime/store-entry';
+import { familyOf } from '../../../../testing/command/process-table';
 import { Cost } from '../costs';
 import { restartMember, startMember } from './etcd';
 import { TTL_SECONDS, type Store } from './store';
@@ -39,13 +40,16 @@ export async function startOpened(command: string): Promise<Library> {
   const options = { ...PATIENT, directory: workspace.directory, historyKeptMs: Infinity };
   const { openStore } = entryOf(command);
   let store = await openStore(options);
+  const cost = new Cost(familyOf(process.pid));
+  const restart = async (): Promise<readonly number[]> => {
+    await store.close();
+    store = await openStore(options);
+    await store.ready();
+    return familyOf(process.pid);
+  };
   return libraryOf(() => store, {
-    cost: new Cost([process.pid]),
-    restart: async () => {
-      await store.close();
-      store = await openStore(options);
-      await store.ready();
-    },
+    cost,
+    restart: () => cost.across(restart),
     // The process ends next, and the store with it.
     close: () => workspace.close(),
   });

@@ -10,7 +10,7 @@ import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { builtPath, packageRoot } from '../../../../base/node/package-info';
 import { nullLogger } from '../../../../base/ports/logger';
-import { openStore, type OpenedStore } from '../../../store-entry';
+import { openStore, restoreStore, type OpenedStore } from '../../../store-entry';
 import {
   asPackagedProgram,
   freeMembers,
@@ -51,6 +51,15 @@ t.test(
     t.match(readFileSync(`${proc}/environ`, 'utf8'), 'MALLOC_ARENA_MAX=');
   },
 );
+
+t.test('a restore keeps LevelDB out of the program too', LINUX, async (t) => {
+  const root = t.testdir();
+  await using store = await openStore();
+  await store.put('key', '');
+  await store.saveSnapshot(join(root, 'backup'));
+  t.match(await restoreStore(join(root, 'backup'), { directory: join(root, 'data') }), { keys: 1 });
+  t.notOk(isLevelLoaded());
+});
 
 t.test('a table that cannot be read is an error of the call', async (t) => {
   const directory = t.testdir();

@@ -1,5 +1,4 @@
 /** The program of a member's helper. */
-import { lockOnBehalfOf } from '../../../../base/node/disk/directory-lock';
 import { programId } from '../../../../base/node/process/helper/begin';
 import { serveProgram } from '../../../../base/node/process/helper/serve-program';
 import type { LogFields } from '../../../../base/ports/logger';
@@ -7,11 +6,7 @@ import { tuneReplicaProcess } from '../../../process-tuning';
 import { adaptLogger } from '../../raft/adapt-logger';
 import { MemberHost } from './member-host';
 
-const program = programId();
-if (program !== undefined) {
-  tuneReplicaProcess();
-  lockOnBehalfOf(program);
-}
+if (programId() !== undefined) tuneReplicaProcess();
 
 serveProgram((log) => {
   const forward = (level: string) => (message: string, fields?: LogFields) =>

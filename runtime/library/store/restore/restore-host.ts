@@ -1,4 +1,4 @@
-/** Runs `restoreStore` in a worker thread, which spares the program's event loop and may sync. */
+/** Runs `restoreStore` in a helper, which keeps LevelDB out of the program and may sync. */
 import { join } from 'node:path';
 import { CommandError } from '../../../../base/failure';
 import { raftError } from '../../../../raft';

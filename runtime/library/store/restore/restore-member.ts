@@ -1,4 +1,4 @@
-/** `restoreStore`, on the program's side of the thread that does the work. */
+/** `restoreStore`, on the program's side of the helper that does the work. */
 import { resolve } from 'node:path';
 import { types } from 'node:util';
 import { checkArgument, checkFields, PATH } from '../../../../base/arguments/check-fields';
@@ -6,8 +6,9 @@ import { onAbort } from '../../../../base/async/abortable';
 import { KeelsonError } from '../../../../base/error';
 import { libraryLogger } from '../../../../base/node/log/library-logger';
 import { RealClock } from '../../../../base/node/real-clock';
-import { builtPath, requireNative } from '../../../../base/node/package-info';
-import { CallThread } from '../../../../base/node/thread/call-thread';
+import { builtPath } from '../../../../base/node/package-info';
+import { HelperCalls } from '../../../../base/node/process/helper/helper-calls';
+import { launchHelper } from '../../../../base/node/process/helper/launch';
 import { isCurrentTime } from '../../../../store/first-revision';
 import { checkMembers } from '../../raft/options';
 import type { DurableOptions } from '../open-options';
@@ -29,7 +30,7 @@ const RULES = {
   },
 };
 
-/** Checks the arguments, and resolves once the directory is complete and the thread has ended. */
+/** Checks the arguments, and resolves once the directory is complete and the helper has ended. */
 export async function restoreMember(
   path: string,
   options: DurableOptions,
@@ -38,14 +39,12 @@ export async function restoreMember(
   const task = taskOf(path, options, restoreOptions);
   const { signal, logger = libraryLogger('keelson/store', new RealClock()) } = options;
   signal?.throwIfAborted();
-  // Node unloads an addon with the last thread that loaded it, but LevelDB's own thread runs on.
-  requireNative('level');
-  const entry = builtPath('runtime/library/store/restore/entry.ts');
-  const thread = new CallThread<RestoreHost>(entry, undefined, 'restore');
-  const restoring = thread.call('restore', task);
-  // The restore reports a thread that has ended.
-  const stopListening = onAbort(signal, () => void thread.call('abort').catch(() => undefined));
-  const result = await restoring.finally(stopListening).finally(() => thread.exit());
+  const helper = launchHelper(builtPath('runtime/library/store/restore/entry.ts'), {});
+  const calls = new HelperCalls<RestoreHost>(helper, new RealClock());
+  const restoring = calls.call('restore', task);
+  // The restore reports a helper that has ended.
+  const stopListening = onAbort(signal, () => void calls.call('abort').catch(() => undefined));
+  const result = await restoring.finally(stopListening).finally(() => calls.exit());
   if ('code' in result) {
     signal?.throwIfAborted();
     throw new KeelsonError(result.code, result.message, result);

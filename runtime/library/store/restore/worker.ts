@@ -1,5 +1,5 @@
-/** The program of the thread of `restoreStore`. */
-import { serveCalls } from '../../../../base/node/thread/serve-calls';
+/** The program of the helper of `restoreStore`. */
+import { serveProgram } from '../../../../base/node/process/helper/serve-program';
 import { RestoreHost } from './restore-host';
 
-serveCalls(new RestoreHost());
+serveProgram(() => new RestoreHost());

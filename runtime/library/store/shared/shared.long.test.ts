@@ -162,15 +162,13 @@ for (const form of ['memory', 'sole', 'shared']) {
   });
 }
 
-t.test('a frozen member keeps the directory, and all continue when it resumes', async (t) => {
+t.test('a frozen host keeps the directory, and all continue when it resumes', async (t) => {
   const directory = t.testdir();
   const host = await start(t, directory);
   await using store = await openStore({ directory, shared: true, requestTimeoutMs: 3_000 });
+  process.kill(host.pid, 'SIGSTOP');
+  t.ok(await store.put('key', ''), 'a frozen program alone holds up no other');
   host.signal('SIGSTOP');
-  t.ok(await store.put('key', ''), 'a frozen program holds up no other');
-  host.signal('SIGCONT');
-  const member = memberIn(directory);
-  process.kill(member, 'SIGSTOP');
   // The member serves requests until it has received the signal.
   const readUntilStopped = async () => {
     for (;;) await store.get('key');
@@ -180,7 +178,7 @@ t.test('a frozen member keeps the directory, and all continue when it resumes', 
     code: 'STORE_UNREACHABLE',
     message: new RegExp(`locked by process ${host.pid}.* frozen`),
   });
-  process.kill(member, 'SIGCONT');
+  host.signal('SIGCONT');
   await host.ask('store.put("key", "")');
   await store.ready();
   t.equal(hostOf(directory), host.pid);

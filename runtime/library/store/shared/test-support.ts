@@ -33,6 +33,7 @@ export interface SharingProcess {
   readonly pid: number;
   /** If the process dies first, it rejects as a request with an unknown outcome does. */
   readonly ask: <T>(expression: string, ...args: unknown[]) => Promise<T>;
+  /** Signals the process and its member, as a terminal does. */
   readonly signal: (signal: NodeJS.Signals) => void;
   /** Rejects if the process had ended by itself. */
   readonly kill: () => Promise<void>;
@@ -43,6 +44,7 @@ export function startSharing(options: DurableOptions): SharingProcess {
   const args = ['-e', PROGRAM, JSON.stringify({ ...options, shared: true })];
   const child = spawn(process.execPath, args, {
     cwd: packageRoot(),
+    detached: true,
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     serialization: 'advanced',
   });
@@ -64,7 +66,7 @@ export function startSharing(options: DurableOptions): SharingProcess {
       if (reply.code !== undefined) throw storeError(reply.code, reply.message ?? '');
       return reply.value as T;
     },
-    signal: (signal) => void child.kill(signal),
+    signal: (signal) => void process.kill(-Number(child.pid), signal),
     kill: async () => {
       child.kill('SIGKILL');
       await exited;
