@@ -116,8 +116,8 @@ function loadAddon(): Addon | undefined {
 }
 
 /**
- * Throws under Deno. The addon calls functions of libuv that Deno lacks, so the linker would end the
- * process. Going without locks is unsafe there: a process of Node.js would take this one for dead.
+ * Throws under Deno. The addon calls functions of libuv that Deno lacks, so the linker would end
+ * the process. Going without locks is unsafe: a process of Node.js would take this one for dead.
  */
 export function requireLockingRuntime(): void {
   if (!('Deno' in globalThis)) return;

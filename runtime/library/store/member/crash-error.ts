@@ -1,5 +1,5 @@
 /** What a program is told when the helper of its member ends unasked. */
-import type { HelperEnding } from '../../../../base/node/process/helper/contract';
+import type { HelperEnding } from '../../../../base/node/process/offload/contract';
 import { damagedState, finalError } from '../../../../store/errors';
 
 /** How LevelDB aborts: at one of its assertions, or at an exception, as for an absurd length. */

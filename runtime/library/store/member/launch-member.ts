@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { builtPath } from '../../../../base/node/package-info';
-import type { Helper } from '../../../../base/node/process/helper/contract';
-import { launchHelper } from '../../../../base/node/process/helper/launch';
+import type { Helper } from '../../../../base/node/process/offload/contract';
+import { launchHelper } from '../../../../base/node/process/offload/launch';
 import { requireLockingRuntime } from '../../../../base/node/disk/file-lock';
 import { REPLICA_MALLOC_ENV } from '../../../malloc-tuning';
 import { replicaFlags, replicaThreadLimits } from '../../../process-tuning';
@@ -24,7 +24,7 @@ export function launchMember(): Helper {
   });
 }
 
-/** Starts the helper before `open`, so that both load their code at once. `options` are unchecked. */
+/** Starts the helper before `open`, so that both load at once. `options` are unchecked. */
 export async function launchEarly<T>(
   options: DurableOptions,
   open: (launch: Launch) => Promise<T>,

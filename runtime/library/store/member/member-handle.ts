@@ -2,8 +2,8 @@
 import { abortable, onAbort } from '../../../../base/async/abortable';
 import { KeelsonError } from '../../../../base/error';
 import { keepOwner } from '../../../../base/node/disk/keep-owner';
-import type { Helper } from '../../../../base/node/process/helper/contract';
-import { HelperCalls } from '../../../../base/node/process/helper/helper-calls';
+import type { Helper } from '../../../../base/node/process/offload/contract';
+import { HelperCalls } from '../../../../base/node/process/offload/helper-calls';
 import type { Clock } from '../../../../base/ports/clock';
 import type { LogFields, Logger } from '../../../../base/ports/logger';
 import type { Link, LinkHandler } from '../../../../base/ports/network';

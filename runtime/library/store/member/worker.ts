@@ -1,6 +1,6 @@
 /** The program of a member's helper. */
-import { programId } from '../../../../base/node/process/helper/begin';
-import { serveProgram } from '../../../../base/node/process/helper/serve-program';
+import { programId } from '../../../../base/node/process/offload/begin';
+import { serveProgram } from '../../../../base/node/process/offload/serve-program';
 import type { LogFields } from '../../../../base/ports/logger';
 import { tuneReplicaProcess } from '../../../process-tuning';
 import { adaptLogger } from '../../raft/adapt-logger';

@@ -4,7 +4,7 @@
  */
 import { runWithCompiledCode } from '../../../../base/node/compiled-code';
 import { builtPath } from '../../../../base/node/package-info';
-import { beginHelper } from '../../../../base/node/process/helper/begin';
+import { beginHelper } from '../../../../base/node/process/offload/begin';
 
 // A thread has variables of its own.
 process.env['KEELSON_HELPER'] = 'restore';

@@ -32,7 +32,7 @@ export interface HostNetworkOptions {
   readonly logger: Logger;
   /** Starts a helper for the member. */
   readonly candidate: () => Candidate;
-  /** It is called with the lock held. */
+  /** Reads the directory, once the member holds its lock. */
   readonly plan: () => MemberPlan;
 }
 

@@ -1,14 +1,11 @@
 /** Starts a helper. This loads little, so that a program can load its own part meanwhile. */
 import { isRunByLoader, isPackaged } from '../is-packaged';
-import type { Helper, HelperEnding } from './contract';
+import type { Helper, HelperEnding, Running } from './contract';
 import { startInProcess, type ProcessOptions } from './in-process';
 import type * as InThread from './in-thread';
 
 /** What to run, and with which settings. */
 export type HelperOptions = ProcessOptions & InThread.ThreadOptions;
-
-/** A process or thread, from the moment at which it takes bytes. */
-export type Running = Omit<Helper, 'fellBack'>;
 
 /** Runs `script`, which calls `beginHelper`. A start that fails shows in `ended`. */
 export function launchHelper(script: string, options: HelperOptions): Helper {

@@ -30,7 +30,7 @@ export function serveProgram(createHost: (log: (line: string) => void) => Helper
 
 function pipeOfProcess(): BytePipe {
   const socket = new Socket({ fd: PIPE_DESCRIPTOR });
-  // 'close' follows every error. After 'end', it would wait for writes that nobody reads.
+  // 'close' follows every error. After 'end', it would wait for writes to a program that is gone.
   socket.on('error', () => undefined);
   socket.once('end', endProcess).once('close', endProcess);
   return {

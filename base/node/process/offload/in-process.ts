@@ -8,8 +8,7 @@ import { parse } from 'node:path';
 import { spawn } from '../child-process';
 import { heapFlags, helperEnvironment } from '../inheritance';
 import { STRAY_SIGNALS } from '../stray-signals';
-import { GROUP_SIGNALS, PIPE_DESCRIPTOR, type HelperEnding } from './contract';
-import type { Running } from './launch';
+import { GROUP_SIGNALS, PIPE_DESCRIPTOR, type HelperEnding, type Running } from './contract';
 
 /** Enough for the last words of V8 or of an assertion, with a native stack. */
 const OUTPUT_CHARACTERS_MAX = 8_192;
@@ -100,7 +99,7 @@ function endOf(child: ChildProcess): Promise<HelperEnding> {
   });
 }
 
-/** Before the program's own handlers, which may remove a directory. It also ends a frozen helper. */
+/** Before the program's own handlers, which may remove a directory. A frozen helper ends too. */
 function killChildren(): void {
   for (const child of children) child.kill('SIGKILL');
 }

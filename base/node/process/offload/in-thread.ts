@@ -6,8 +6,7 @@ import { systemCode } from '../../errors';
 import { postCopy } from '../../thread/post-copy';
 import { requireNative } from '../../package-info';
 import { startThread } from '../inheritance';
-import { IN_PROGRAM, type HelperEnding } from './contract';
-import type { Running } from './launch';
+import { IN_PROGRAM, type HelperEnding, type Running } from './contract';
 
 const LEVEL = 'classic-level/binding';
 

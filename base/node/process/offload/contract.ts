@@ -47,3 +47,6 @@ export interface Helper extends BytePipe {
   end(): void;
   kill(): void;
 }
+
+/** A process or thread, from the moment at which it takes bytes. */
+export type Running = Omit<Helper, 'fellBack'>;

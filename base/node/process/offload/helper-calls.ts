@@ -7,7 +7,7 @@ import type { Helper } from './contract';
 import { FramePipe } from './frame-pipe';
 
 const CHECK_INTERVAL_MS = 1_000;
-/** Checks are counted, and not time, so that a program that was blocked does not blame its helper. */
+/** Checks are counted, not time, so that a program that was blocked does not blame its helper. */
 const SILENT_CHECKS_MAX = 10;
 
 /** What a program sends. A ping comes back as it is. */
