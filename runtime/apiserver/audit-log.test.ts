@@ -214,6 +214,27 @@ t.test('an audit log that may end at a terminal has no control characters', asyn
   t.equal(bytes.toString('utf8', 0, readSync(reader, bytes)), '"\\u009b\\u202e"\n');
 });
 
+t.test('a named pipe works again once it has another reader', async (t) => {
+  const directory = temporaryDirectory(t);
+  const auditLogPath = join(directory, 'pipe');
+  const auditPolicyFile = join(directory, 'policy');
+  writeFileSync(auditPolicyFile, POLICY);
+  execFileSync('mkfifo', [auditLogPath]);
+  const openReader = () => openSync(auditLogPath, constants.O_RDONLY | constants.O_NONBLOCK);
+  const first = openReader();
+  const clock = new ManualClock();
+  const log = openAuditLog({ auditLogPath, auditPolicyFile }, { clock, logger: nullLogger })!;
+  closeSync(first);
+  log.write('waits');
+  t.notOk(await log.written());
+  const second = openReader();
+  t.teardown(() => closeSync(second));
+  await pollUntil(() => (clock.advance(1_000), log.problem() === undefined));
+  const bytes = Buffer.alloc(100);
+  t.equal(bytes.toString('utf8', 0, readSync(second, bytes)), 'waits\n');
+  await log.close();
+});
+
 t.test('a request learns when a pipe has its line, hangs or has lost its reader', async (t) => {
   const directory = temporaryDirectory(t);
   const auditLogPath = join(directory, 'pipe');

@@ -70,6 +70,7 @@ function openOutput(
     // Not /dev/stdout, which Linux cannot open if it is a socket.
     if (path === AUDIT_TO_STDOUT) return new AuditStream(1, context.clock);
     const file = openAuditPath(path);
+    if (file.stats.isFIFO()) return new AuditStream(file.fd, context.clock, path);
     if (!file.stats.isFile()) return new AuditStream(file.fd, context.clock);
     const rotation = {
       bytesMax: (options.auditLogMaxsize ?? DEFAULT_AUDIT_LOG_MAXSIZE) * 1024 * 1024,

@@ -1,4 +1,6 @@
 /** An audit log that is standard output, a pipe or a device. */
+import { constants, open } from 'node:fs';
+import { promisify } from 'node:util';
 import { escapeLines } from '../../encoding/escape-controls';
 import { delay, type Clock } from '../../ports/clock';
 import { RETRY_MS } from './audit-file';
@@ -6,10 +8,13 @@ import { sinkOf, type DescriptorSink, type WriteFailure } from './line-writer';
 
 /** Appends to a descriptor. */
 export class AuditStream {
-  readonly #sink: DescriptorSink;
   readonly #clock: Clock;
+  readonly #pipe: string | undefined;
+  #sink: DescriptorSink;
 
-  constructor(fd: number, clock: Clock) {
+  /** `pipe` is the path of a named pipe, which may get another reader. */
+  constructor(fd: number, clock: Clock, pipe?: string) {
+    this.#pipe = pipe;
     this.#sink = sinkOf(fd);
     this.#clock = clock;
   }
@@ -29,6 +34,15 @@ export class AuditStream {
       if (signal.aborted) return;
       rest = failure.rest;
       await delay(this.#clock, RETRY_MS, signal);
+      await this.#reopen();
     }
+  }
+
+  /** A failed write has closed the pipe. Without a reader it stays closed, and fails again. */
+  async #reopen(): Promise<void> {
+    if (this.#pipe === undefined) return;
+    const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NONBLOCK;
+    const fd = await promisify(open)(this.#pipe, flags).catch(() => undefined);
+    if (fd !== undefined) this.#sink = sinkOf(fd);
   }
 }

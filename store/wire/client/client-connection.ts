@@ -53,6 +53,9 @@ export interface MemberTurn {
   readonly end: () => void;
 }
 
+/** On a slow link, a larger request can hold up those behind it for long. */
+const LARGE_REQUEST_BYTES = 32 * 1024;
+
 const NOT_GRANTED: TurnGrant = { isGranted: false };
 
 /** A connection from dialling to its end. */
@@ -72,6 +75,8 @@ export class ClientConnection implements LinkHandler {
   #hello: Hello | undefined;
   #hasLeader = false;
   #leaderView: LeaderView | undefined;
+  /** The last large request, until its response. */
+  #largeId: number | undefined;
   #frames = 0;
   #bytesAtFrame = 0;
   /** The calls of `checkSilence` since `progress` has had this value. */
@@ -165,6 +170,11 @@ export class ClientConnection implements LinkHandler {
     return (this.#link.receivedBytes ?? 0) > this.#bytesAtFrame;
   }
 
+  /** Whether large data may be on its way, in either direction. */
+  get isBusy(): boolean {
+    return this.isInFrame || this.#largeId !== undefined;
+  }
+
   /** Calls of `checkSilence` since the last progress. */
   get silentChecks(): number {
     return this.#silence.progress === this.progress ? this.#silence.checks : 0;
@@ -196,6 +206,7 @@ export class ClientConnection implements LinkHandler {
       writer.rewind(before);
       return false;
     }
+    if (writer.length - before > LARGE_REQUEST_BYTES) this.#largeId = id;
     this.#hasNamedRelease = true;
     if (sent !== undefined) this.#inFrame.push(sent);
     this.#cork.touch();
@@ -260,6 +271,7 @@ export class ClientConnection implements LinkHandler {
     // The owner may close the connection while handling any message.
     if (this.#state === 'gone') return;
     const { body } = message;
+    if (message.id === this.#largeId) this.#largeId = undefined;
     if (body.kind === 'hello') this.#greet(body);
     else if (this.#state !== 'ready') this.close('the replica sent no handshake');
     else if (body.kind === 'health') {

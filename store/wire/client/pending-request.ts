@@ -147,7 +147,7 @@ export class PendingRequest {
   takeDetour(nowMs: number): boolean {
     if (this.start.body.kind !== 'keepAliveLease' || this.#detouredId === this.id) return false;
     const isLate = nowMs - this.start.startMs >= DETOUR_AFTER_MS;
-    if (!isLate || this.connection?.isInFrame !== true) return false;
+    if (!isLate || this.connection?.isBusy !== true) return false;
     this.#detouredId = this.id;
     return true;
   }

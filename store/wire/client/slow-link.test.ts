@@ -120,6 +120,33 @@ t.test('a renewal that waits for its replica, and not for the link, takes no det
   t.same(dialled, ['late:1']);
 });
 
+t.test('a renewal passes a large request that is still being sent', async (t) => {
+  const { world, dialled, leaseId } = await setUpBusy(t.name);
+  const uploading = (own: Network): Network => ({
+    listen: (...given) => own.listen(...given),
+    dial: (address, protocol, handler) => {
+      const link = own.dial(address, protocol, handler);
+      if (dialled.push(address) > 1) return link;
+      const send = link.send.bind(link);
+      let endMs = 0;
+      link.send = (frame) => {
+        const { simulator } = world;
+        const copy = Uint8Array.from(frame);
+        endMs = Math.max(endMs, simulator.nowMs) + copy.length / BYTES_PER_MS;
+        simulator.schedule(endMs - simulator.nowMs, () => send(copy));
+        return true;
+      };
+      return link;
+    },
+  });
+  const client = world.client(['a'], uploading);
+  await world.run(client.optimisticPut(utf8('small'), KEY, NONE));
+  const put = client.optimisticPut(utf8('upload'), new Uint8Array(300_000), NONE);
+  await world.simulator.runFor(100);
+  t.has(await world.run(client.keepAliveLease(leaseId), 1_500), { ttlSeconds: 600 });
+  await t.resolves(world.run(put));
+});
+
 t.test('a list outlasts the timeout only while its parts arrive', async (t) => {
   const { world, kv, slow } = await setUpBusy(t.name);
   const page = await world.run(world.client(['a'], slow).list(ALL), 200_000);
