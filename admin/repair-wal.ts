@@ -70,9 +70,7 @@ async function repairEmbedded(
       clock: new RealClock(),
       random,
     };
-    const { voters, learners } = meta.confState;
-    const isAlone = voters.length + learners.length === 1;
-    const choices = { ...rest, isLossAccepted: acceptLoss === 'ifAlone' ? isAlone : acceptLoss };
+    const choices = { ...rest, isLossAccepted: acceptLoss };
     const result = await repairWal(member, () => Promise.resolve(meta), choices);
     disk.directory.confirm();
     return result;

@@ -15,12 +15,15 @@ import type { AllRuns } from '../../raft/wal/assess';
 import type { MemberAddress } from '../../store/membership';
 import { readAll, type EngineEntry, type EngineSet, type KvEngine } from '../../store/engine';
 import { LevelRemains } from '../../store/engine/level/recovery/remains';
+import { describeOtherLog } from '../../store/replica';
 import { asRange } from '../../store/key-range';
 import type { KeyRange, Revision } from '../../store/kv';
 import {
   authDifferences,
   decodeMember,
+  decodeWalId,
   emptyApplied,
+  META_KEYS,
   NAMESPACE,
   namespaceBounds,
   RecordWriter,
@@ -158,14 +161,21 @@ async function openRemains({ disk, convert }: SalvageOptions): Promise<LevelRema
 
 /** The best state that the files give, and the entries that follow it. */
 async function recoverState(
-  { disk, from, scratch, clusterId, memberId, onProgress, onRemains }: SalvageOptions,
+  options: SalvageOptions,
   remains: LevelRemains,
 ): Promise<Assessed & { engine: KvEngine; tail: WalTail; peers: number }> {
+  const { disk, from, scratch, clusterId, memberId, onProgress, onRemains } = options;
   const { entries: wal, runs, tailAfter } = await readWal(disk, { from, clusterId });
   const isInWal = (position: AppliedRecord): boolean => tailAfter(position).afterGap === undefined;
   const engine = await scratch.open();
   const collected = await collect({ remains, engine, isInWal, onProgress });
   const { position } = collected;
+  const noted = collected.meta.get(bytesId(META_KEYS.walId));
+  if (noted !== undefined && runs !== undefined && decodeWalId('', noted) !== runs.header.logId) {
+    throw new CommandError(
+      `${describeOtherLog(options.location)}. To save only the state, move the folder wal away.`,
+    );
+  }
   onRemains?.({ position, members: await membersIn(engine, collected), wal: runs });
   const assessed = await assessState(engine, collected, { clusterId, wal, onProgress });
   const peers = position.configuration.voters.filter((id) => id !== memberId).length;

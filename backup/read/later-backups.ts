@@ -21,7 +21,7 @@ export interface BackupCheck {
 
 /** A volume that hangs returns no error, and must not keep an intact store from serving. */
 export const SEARCH_MS = 10_000;
-/** A member's name may follow the ID. Up to 0.10.0, another ID marked the backups of a copy. */
+/** A member's name may follow the ID. Another ID marks the backups of a copy. */
 const AFTER_ID = /^(-(?![0-9a-f]{16}(-|$)).*)?$/;
 
 /** Throws if a backup has writes that the member lacks. */
@@ -56,11 +56,15 @@ async function findLaterBackup(
   member: SoleLog,
   signal: AbortSignal,
 ): Promise<string | undefined> {
+  const failures: unknown[] = [];
   for (const { path, owner, isPartial } of (await backupFiles(backupDir)).toReversed()) {
     signal.throwIfAborted();
     const isOwn = owner.startsWith(ownerId) && AFTER_ID.test(owner.slice(ownerId.length));
-    const backup = isOwn && !isPartial ? await readBackup(path) : undefined;
+    if (!isOwn || isPartial) continue;
+    // An older file may still prove it.
+    const backup = await readBackup(path).catch((error: unknown) => void failures.push(error));
     if (backup?.logs.includes(member.logMark) === true && isAheadOf(backup, member)) return path;
   }
+  if (failures.length > 0) throw failures[0];
   return undefined;
 }

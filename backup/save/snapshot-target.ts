@@ -13,6 +13,9 @@ import { readBackupIdentity } from '../read/backup-identity';
 import { headOf, isSnapshot } from '../read/backup-kind';
 import { lockFileName } from './name-lock';
 
+/** Another save holds the lock only for a comparison and a rename. */
+const LOCK_WAIT_MS = 10_000;
+
 /** A path that a backup may be saved to. */
 export interface SnapshotTarget {
   /** Makes a writer keep the file that it replaces, if that may be the better backup. */
@@ -51,8 +54,14 @@ export async function prepareTarget(
       let lock: DirectoryLock | undefined;
       return write(to, head, pieces, async () => {
         // Until the rename, or this could replace a file that another save has just put there.
-        lock = await lockFileName(path);
-        if (await mustKeep(path, head, force)) kept = await keep(path);
+        const patience = AbortSignal.timeout(LOCK_WAIT_MS);
+        lock = await lockFileName(path, patience).catch((error: unknown) => {
+          if (!patience.aborted) throw error;
+          return undefined;
+        });
+        // The holder may be suspended, and replace the file later, so the one here stays.
+        const isUnsafe = lock === undefined && (await statIfPresent(path)) !== undefined;
+        if (isUnsafe || (await mustKeep(path, head, force))) kept = await keep(path);
       }).finally(() => lock?.release());
     },
     kept: () => (kept === undefined ? {} : { kept }),

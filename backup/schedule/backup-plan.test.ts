@@ -1,6 +1,6 @@
 /** What a data directory remembers of its backup flags. */
-import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import { SETTINGS_FILE } from '../../setup/data-dir/settings-file';
@@ -40,6 +40,25 @@ t.test('a flag changes its own setting, and an omitted one changes none (S92)', 
   t.equal(start(dataDir, { backups: false }).schedule, undefined);
   t.equal(start(dataDir).schedule, undefined);
   t.same(start(dataDir, { backupDir: 'b' }).schedule, { ...schedule, keep: 98 });
+  t.end();
+});
+
+t.test('a copy has a name of its own while its original exists (S92)', (t) => {
+  const settings = JSON.stringify({ flags: { 'backup-dir': '/b' } });
+  const root = t.testdir({ data: { [SETTINGS_FILE]: settings } });
+  const at = (name: string): string => join(root, name);
+  start(at('data'));
+  symlinkSync('data', at('link'));
+  for (const name of ['one', 'two']) cpSync(at('data'), at(name), { recursive: true });
+  t.same([start(at('data')).copyId, start(at('link')).copyId], [undefined, undefined]);
+  const { copyId, schedule, summary } = start(at('one'), { backupKeep: 1 });
+  t.match([copyId, schedule, summary], [/^\w{16}$/, { directory: '/b' }, 'is a copy']);
+  t.equal(start(at('one')).copyId, copyId);
+  t.not(start(at('two')).copyId, copyId);
+  renameSync(at('data'), at('aside'));
+  t.notOk(start(at('aside')).copyId, 'a directory that was moved');
+  renameSync(at('two'), at('data'));
+  t.notOk(start(at('data')).copyId, "a copy in the original's place");
   t.end();
 });
 

@@ -22,6 +22,8 @@ import type {
 export interface BackupPlan {
   /** Undefined if backups are off. */
   readonly schedule: BackupSchedule | undefined;
+  /** Goes into the files' names, so that a copy and its original never delete each other's. */
+  readonly copyId: string | undefined;
   /** A line for the user. */
   readonly summary: string;
   /**
@@ -44,7 +46,7 @@ export function planBackups(
       '--backup-dir cannot be combined with --storage=etcd. Use etcdctl snapshot save.',
     );
   }
-  const { flags } = readStoredSettings(dataDir);
+  const { flags, copyId } = readStoredSettings(dataDir);
   const choice = chooseBackups(options, choiceIn(flags, dataDir));
   const schedule = hasStore ? backupScheduleOf(choice) : undefined;
   let state: 'new' | 'failed' | 'stored' = 'new';
@@ -58,15 +60,16 @@ export function planBackups(
       state = 'failed';
     }
   };
-  return { schedule, summary: summaryOf(schedule), remember };
+  return { schedule, copyId, summary: summaryOf(schedule, copyId !== undefined), remember };
 }
 
-function summaryOf(schedule: BackupSchedule | undefined): string {
+function summaryOf(schedule: BackupSchedule | undefined, isCopy: boolean): string {
   if (schedule === undefined) return 'Scheduled backups are off.';
   const { directory, intervalMs, keep } = schedule;
   return (
     `Scheduled backups: every ${formatInterval(intervalMs)} to ${directory}, keeping ${keep}. ` +
-    '--no-backups turns them off.'
+    '--no-backups turns them off.' +
+    (isCopy ? " This directory is a copy, so it deletes none of its original's backups." : '')
   );
 }
 

@@ -59,7 +59,8 @@ export function startBackups(options: StartBackupsOptions): RunningBackups {
     return ask(client).finally(() => client.close());
   };
   return runScheduler(options, {
-    owner: bundleOf === undefined ? instanceId(cluster) : `${clusterId}-${bundleOf}`,
+    owner:
+      bundleOf === undefined ? instanceId(cluster) : ownerOf(clusterId, options.plan, bundleOf),
     clusterId,
     logs: () => withClient(logsOf),
     revision: () => withClient((client) => client.currentRevision()),
@@ -94,7 +95,7 @@ export function startMemberBackups(
 ): RunningBackups {
   return runScheduler(options, {
     // etcd allows a slash in a member's name.
-    owner: `${clusterId}-${encodeURIComponent(name)}`,
+    owner: ownerOf(clusterId, options.plan, encodeURIComponent(name)),
     clusterId,
     logs: () => logsOf(replica.kv),
     revision: () => replica.kv.currentRevision(),
@@ -104,6 +105,11 @@ export function startMemberBackups(
       return saveOwnReading(reading, path, { clock: options.clock, onProgress, write });
     },
   });
+}
+
+/** Copies of a data directory, and the members of one cluster, may share a backup directory. */
+function ownerOf(clusterId: string, { copyId }: BackupPlan, member: string): string {
+  return [clusterId, copyId, member].filter((part) => part !== undefined).join('-');
 }
 
 type AskedStore = Pick<Replica['kv'], 'currentRevision' | 'status'>;

@@ -28,8 +28,8 @@ export interface RepairOptions
     Pick<WalOptions, 'clusterId' | 'memberId' | 'clock' | 'random' | 'logger' | 'segmentBytes'> {
   /** The directories of other members, with their logs under the same name. They are only read. */
   readonly from?: readonly { readonly disk: Disk; readonly location: string }[] | undefined;
-  /** False rejects a repair that would lose entries. Default true. */
-  readonly isLossAccepted?: boolean;
+  /** False rejects a repair that would lose entries, and `ifAlone` does so with peers. */
+  readonly isLossAccepted?: boolean | 'ifAlone';
   /** @internal With peers: the last resort, if it is not `--accept-loss`. */
   readonly lossRemedy?: string;
   /** The IDs of members that are gone for good, and whose addition may be lost. */
@@ -80,7 +80,7 @@ function checkLoss(found: Assessment, options: RepairOptions): void {
   if (hasPeers && lostEnd === undefined) {
     throw rejected('Nothing was changed. Start the member: its peers resend what it has lost');
   }
-  if (isLossAccepted) {
+  if (isLossAccepted === 'ifAlone' ? !hasPeers : isLossAccepted) {
     checkMembers(found, options);
     return;
   }

@@ -1,16 +1,17 @@
 /**
  * `keelson-settings.json`: the flags that a data directory remembers from one start to the next.
  *
- *   { "flags": { "backup-dir": "/mnt/backups" } }
+ *   { "flags": { "backup-dir": "/mnt/backups" }, "origin": { "path": "/srv/data" } }
  *
  * A flag has its name and its value as on the command line. Whatever this release does not know is
  * kept, since a later one may have written it.
  */
-import { lstatSync } from 'node:fs';
+import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../base/arguments/check-fields';
 import { isTypoOf } from '../../base/arguments/typos';
+import { hexDigest } from '../../base/digest';
 import { JsonParser } from '../../base/encoding/json-parser';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
@@ -23,6 +24,8 @@ export type StoredFlags = Readonly<Record<string, unknown>>;
 
 interface SettingsFile {
   readonly flags: StoredFlags;
+  /** The directory in which backups were first scheduled. */
+  readonly origin?: { readonly path?: unknown } | null;
 }
 
 /** What a data directory remembers. */
@@ -30,6 +33,8 @@ export interface StoredSettings {
   readonly flags: StoredFlags;
   /** The file's other top-level keys. */
   readonly others: readonly string[];
+  /** Set for a copy whose original still exists. It differs for each copy. */
+  readonly copyId?: string;
 }
 
 /** Stores a start's flags in the locked data directory. Returns what undoes that if it fails. */
@@ -37,9 +42,18 @@ export type RememberSettings = (warn: (line: string) => void) => () => void;
 
 /** A missing directory or file has no flags. */
 export function readStoredSettings(dataDir: string): StoredSettings {
-  const { flags, ...rest } = readSettingsFile(dataDir);
-  // Releases up to 0.10.0 wrote it.
-  return { flags, others: Object.keys(rest).filter((key) => key !== 'origin') };
+  const { flags, origin, ...rest } = readSettingsFile(dataDir);
+  const others = Object.keys(rest);
+  if (!hasOriginalAt(origin?.path, dataDir)) return { flags, others };
+  return { flags, others, copyId: hexDigest('sha256', realpathSync(dataDir)).slice(0, 16) };
+}
+
+/** A directory that was moved, or put in its original's place, has none. */
+function hasOriginalAt(path: unknown, dataDir: string): boolean {
+  if (typeof path !== 'string' || !existsSync(join(path, SETTINGS_FILE))) return false;
+  const there = statSync(path, { bigint: true });
+  const here = statSync(dataDir, { bigint: true });
+  return there.dev !== here.dev || there.ino !== here.ino;
 }
 
 /**
@@ -65,8 +79,11 @@ export function storeFlags(dataDir: string, changes: StoredFlags): void {
   const before = readSettingsFile(dataDir);
   const isSame = ([name, value]: [string, unknown]): boolean =>
     isDeepStrictEqual(before.flags[name], value);
-  if (Object.entries(changes).every(isSame)) return;
-  const after = { ...before, flags: { ...before.flags, ...changes } };
+  // Also if a user has put the schedule into the file.
+  const hasBackups = changes['backup-dir'] !== undefined;
+  const { origin = hasBackups ? { path: realpathSync(dataDir) } : undefined } = before;
+  if (origin === before.origin && Object.entries(changes).every(isSame)) return;
+  const after = { ...before, flags: { ...before.flags, ...changes }, origin };
   writePrivateFile(join(dataDir, SETTINGS_FILE), `${JSON.stringify(after, undefined, 2)}\n`);
 }
 

@@ -5,6 +5,7 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { repairMember } from '../../../backup/repair/repair-member';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { connectStore } from '../../../runtime/store-entry';
@@ -74,6 +75,11 @@ const clientOf = (flags: Flags) =>
     requestTimeoutMs: 60_000,
   });
 
+async function alarmsOf(flags: Flags) {
+  await using store = clientOf(flags);
+  return (await store.status()).alarms;
+}
+
 async function plan(count: number): Promise<Flags[]> {
   const planned = await planCluster(root, count);
   return planned.map((flags) => {
@@ -116,6 +122,42 @@ t.test('in a cluster, the damage stays with its member', async (t) => {
       t.equal((await store.count({ prefix: '/' })).count, written, what);
     }
     await writeAndStop(members);
+  }
+});
+
+t.test('a single member serves all its writes, or names a remedy that works', async (t) => {
+  const [flags] = (await plan(1)) as [Flags];
+  let keys = 0;
+  let revision = 0;
+  const writeAndStop = async (member: Member) => {
+    {
+      await using store = clientOf(flags);
+      const put = await store.put(`/${keys++}/${revision}`, 'value');
+      t.ok(put.revision > revision, 'no revision is given out twice');
+      ({ revision } = put);
+    }
+    await member.close();
+  };
+  await writeAndStop(await serving(t, flags));
+  for (const seed of SEEDS) {
+    const older = filesOf(flags);
+    await writeAndStop(await serving(t, flags));
+    const what = `seed ${seed}: ${damage(flags, older, seed)}`;
+    let member = await outcomeOf(t, flags);
+    const alarms = member instanceof Error ? undefined : await alarmsOf(flags);
+    if (member instanceof Error || alarms?.length !== 0) {
+      if (member instanceof Error) t.match(member.message, 'keelson repair', what);
+      else await member.close();
+      await t.rejects(verdictOn(directoryOf(flags)), 'verify finds it too');
+      const { report } = await repairMember(directoryOf(flags), {});
+      if (report?.isComplete !== true) keys = report?.keys ?? 0;
+      member = await serving(t, flags);
+    }
+    {
+      await using store = clientOf(flags);
+      t.equal((await store.count({ prefix: '/' })).count, keys, what);
+    }
+    await writeAndStop(member);
   }
 });
 

@@ -115,6 +115,13 @@ t.test('a store whose identity is damaged or missing is repaired', async (t) => 
   t.equal(fs.readFileSync(join(directory, 'before-repair.json'), 'utf8'), '{"clus');
 });
 
+t.test("a repair does not apply another store's WAL", async (t) => {
+  const { root, directory } = await crashedStore(t);
+  await (await open(join(root, 'other'))).close();
+  replace(join(directory, 'state'), join(root, 'other', 'state'));
+  await t.rejects(repairMember(directory, {}), /are from different stores/);
+});
+
 t.test('a repair changes nothing in a store that runs, or has its WAL elsewhere', async (t) => {
   const { root, directory } = await crashedStore(t);
   const store = await open(directory);
