@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { repairMember } from '../../../backup/repair/repair-member';
+import { repairMember, type Repaired } from '../../../backup/repair/repair-member';
 import { SeededRandom } from '../../../base/ports/random';
 import { isLongRun } from '../../../base/test-support/run-size';
 import { connectStore } from '../../../runtime/store-entry';
@@ -25,7 +25,8 @@ const directoryOf = (flags: Flags) => join(String(flags['data-dir']), 'keelson')
 function filesOf(flags: Flags): Map<string, Buffer> {
   const at = directoryOf(flags);
   const names = fs.readdirSync(at, { recursive: true, encoding: 'utf8' }).sort();
-  const files = names.filter((name) => fs.statSync(join(at, name)).isFile());
+  const used = names.filter((name) => !name.startsWith('before-repair'));
+  const files = used.filter((name) => fs.statSync(join(at, name)).isFile());
   return new Map(files.map((name) => [name, fs.readFileSync(join(at, name))]));
 }
 
@@ -78,6 +79,17 @@ const clientOf = (flags: Flags) =>
 async function alarmsOf(flags: Flags) {
   await using store = clientOf(flags);
   return (await store.status()).alarms;
+}
+
+/** Follows the repair's own messages. Undefined if only a backup can help. */
+async function repair(directory: string, allowAuthOff = false): Promise<Repaired['report']> {
+  try {
+    return (await repairMember(directory, { allowAuthOff })).report;
+  } catch (error) {
+    if (String(error).includes('Restore a backup')) return undefined;
+    if (allowAuthOff || !String(error).includes('--allow-auth-off')) throw error;
+    return repair(directory, true);
+  }
 }
 
 async function plan(count: number): Promise<Flags[]> {
@@ -149,7 +161,11 @@ t.test('a single member serves all its writes, or names a remedy that works', as
       if (member instanceof Error) t.match(member.message, 'keelson repair', what);
       else await member.close();
       await t.rejects(verdictOn(directoryOf(flags)), 'verify finds it too');
-      const { report } = await repairMember(directoryOf(flags), {});
+      const report = await repair(directoryOf(flags));
+      if (report === undefined) {
+        fs.rmSync(String(flags['data-dir']), { recursive: true });
+        revision = 0;
+      }
       if (report?.isComplete !== true) keys = report?.keys ?? 0;
       member = await serving(t, flags);
     }
