@@ -37,10 +37,10 @@ export function lockOnBehalfOf(pid: number): void {
   programId = pid;
 }
 
-/** The program of a holder that is a helper. */
-export function programOfHolder(holder: string): number | undefined {
-  const pid = /^process (\d+), through process/.exec(holder)?.[1];
-  return pid === undefined ? undefined : Number(pid);
+/** The process IDs of a holder that is a helper. */
+export function helperOfHolder(holder: string): { program: number; helper: number } | undefined {
+  const [, program, helper] = /^process (\d+), through process (\d+)/.exec(holder) ?? [];
+  return helper === undefined ? undefined : { program: Number(program), helper: Number(helper) };
 }
 
 /** Locks an existing directory, or reports which process holds the lock. */

@@ -12,7 +12,8 @@ export function crashError(directory: string, { error, signal, output = '' }: He
   const isLevelAbort = signal === 'SIGABRT' && LEVEL_ABORT.test(output) && !NODE_ABORT.test(output);
   if (signal === 'SIGBUS' || signal === 'SIGSEGV' || isLevelAbort) {
     const what = `its member has ended with ${signal}, as LevelDB does at a damaged block`;
-    return damagedState(directory, what, error);
+    const doubt = 'A lack of memory can do that too, so first check it with keelson verify';
+    return damagedState(directory, `${what}. ${doubt}`, error);
   }
   return finalError('STORE_STOPPED', error.message, error);
 }

@@ -56,7 +56,11 @@ export class MemberHandle {
     this.#giveBack = keepOwner(directory);
     const opening = this.#calls.call('open', plan).then(
       (result) => ('failure' in result ? Promise.reject(errorOf(result.failure)) : result),
-      async () => Promise.reject(crashError(directory, await this.#helper.ended)),
+      async (error: unknown) => {
+        // The helper lives on if the plan could not be sent, or its own call has thrown.
+        if (this.#calls.failure === undefined) throw error;
+        throw crashError(directory, await this.#helper.ended);
+      },
     );
     if (watch && plan.first) void this.#followFirstStart(opening, watch);
     const stopListening = onAbort(watch?.signal, () => {

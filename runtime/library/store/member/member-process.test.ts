@@ -117,6 +117,7 @@ t.test('the member of a killed program keeps the lock until it has ended', async
   process.kill(member, 'SIGSTOP');
   await service.kill();
   t.ok(lockWaitMs(holder) > usualMs, 'the next member waits longer for one without a program');
+  t.equal(lockWaitMs('process 99999998, through process 99999999'), usualMs, 'another container');
   const impatient = openStore({ directory, shared: true, requestTimeoutMs: 200 });
   await t.rejects(impatient, new RegExp(`locked by process ${service.pid}, through .* ${member}`));
   const opening = openStore({ directory });

@@ -220,7 +220,10 @@ export function rejectFile(directory: string): void {
 
 /** The options that concern the other members, if there are any. */
 export function peerOptionsOf(options: DurableOptions): PeerOptions | undefined {
-  const { id, cluster = DEFAULT_CLUSTER, tls, insecurePlaintext, listen } = options;
+  const { id, cluster = DEFAULT_CLUSTER, insecurePlaintext, listen } = options;
+  // A Proxy or a module cannot be sent to the member, and an instance would lose its getters.
+  const given = options.tls;
+  const tls = given && { ...given, ca: given.ca, cert: given.cert, key: given.key };
   return id === undefined ? undefined : { id, cluster, tls, insecurePlaintext, listen };
 }
 

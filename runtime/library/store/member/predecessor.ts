@@ -1,5 +1,5 @@
 /** How long a member waits for the lock of its directory. A member outlives its program briefly. */
-import { programOfHolder } from '../../../../base/node/disk/directory-lock';
+import { helperOfHolder } from '../../../../base/node/disk/directory-lock';
 import { systemCode } from '../../../../base/node/errors';
 
 /** A member ends once it has finished the sync or the step that it is in. */
@@ -12,8 +12,10 @@ const WAIT_MS = 1_000;
 
 /** `holder` is the text of the lock, if it has one. */
 export function lockWaitMs(holder: string | undefined): number {
-  const program = programOfHolder(holder ?? '');
-  return program !== undefined && isGone(program) ? ORPHAN_WAIT_MS : WAIT_MS;
+  const pids = helperOfHolder(holder ?? '');
+  // If neither is here, they run in another container.
+  const isOrphan = pids !== undefined && isGone(pids.program) && !isGone(pids.helper);
+  return isOrphan ? ORPHAN_WAIT_MS : WAIT_MS;
 }
 
 function isGone(pid: number): boolean {
