@@ -80,9 +80,7 @@ export class ValueFormat<Value> {
   /** Rejects with `STORE_INVALID`. */
   async decode(path: string, bytes: Uint8Array): Promise<Value> {
     try {
-      const { value } = await this.#validate(this.#codec.decode(asBuffer(bytes)));
-      // A codec may decode asynchronously.
-      return await value;
+      return (await this.#validateDecoded(this.#codec.decode(asBuffer(bytes)))).value;
     } catch (cause) {
       throw invalid(`The stored value of "${path}" is invalid`, path, cause);
     }
@@ -95,7 +93,7 @@ export class ValueFormat<Value> {
   async isLock({ key, value, leaseId }: KeyValue): Promise<boolean> {
     if (leaseId === NO_ID || leaseIdOf(key) !== leaseId) return false;
     try {
-      const decoded = this.#codec.decode(Buffer.from(value));
+      const decoded = await this.#codec.decode(Buffer.from(value));
       if (value.length === 0) await this.#validate(decoded);
       return isInRange(key, WEB_LOCKS_RANGE);
     } catch {
@@ -152,16 +150,18 @@ export class ValueFormat<Value> {
   async #encodeOutput({ value }: Output<Value>): Promise<Uint8Array> {
     const bytes = this.#bytesOf(value);
     const isDefaultCodec = this.#options.codec === undefined;
-    const reading = this.#validate(this.#readBack(bytes), REJECTS_OUTPUT);
+    const reading = this.#validateDecoded(this.#readBack(bytes), REJECTS_OUTPUT);
     const isLater = reading instanceof Promise;
     const written = isLater && isDefaultCodec ? copyValue(value).value : value;
     const { value: read } = isLater ? await reading : reading;
     const again = this.#bytesOf(read);
-    // A codec may encode one value in several ways, as one that encrypts does.
-    const isSame =
-      equalBytes(again, bytes) || isDeepStrictEqual(this.#readBack(bytes), this.#readBack(again));
-    if (!isSame) {
-      throw new Error('the schema changes its own output, so a read would return another value');
+    if (!equalBytes(again, bytes)) {
+      // A codec may encode one value in several ways, as one that encrypts does.
+      const both = [this.#readBack(bytes), this.#readBack(again)];
+      const [first, second] = isDefaultCodec ? both : await Promise.all(both);
+      if (!isDeepStrictEqual(first, second)) {
+        throw new Error('the schema changes its own output, so a read would return another value');
+      }
     }
     if (isDefaultCodec) checkRestored(written, read, '');
     return bytes;
@@ -189,6 +189,12 @@ export class ValueFormat<Value> {
     } catch (cause) {
       throw new Error('the codec cannot decode what it has encoded', { cause });
     }
+  }
+
+  /** A codec may decode asynchronously. Returns a promise only if it or the schema does. */
+  #validateDecoded(decoded: unknown, context = ''): Output<Value> | Promise<Output<Value>> {
+    if (!isThenable(decoded)) return this.#validate(decoded, context);
+    return Promise.resolve(decoded).then((value) => this.#validate(value, context));
   }
 
   /** Returns a promise only if the schema does. */

@@ -156,6 +156,29 @@ withClients('a codec may be a class, compress, and decode later', async (t, { st
   }
 });
 
+withClients('a codec that decodes later works with a schema and locks', async (t, { store }) => {
+  let salt = 0;
+  const codec = {
+    encode: (value: unknown) => JSON.stringify([salt++, value]),
+    decode: (bytes: Buffer) =>
+      Promise.resolve().then(() => (JSON.parse(String(bytes)) as unknown[])[1]),
+  };
+  const schema = z.object({ items: z.array(z.string()) });
+  const view = store.values('/v/', { codec, schema });
+  const cart = { items: ['a'] };
+  const write = view.set('k', cart);
+  cart.items.push('b');
+  await write;
+  t.same(await view.get('k'), { items: ['a'] });
+  const listed = await store.withLock('/v/lock', () => view.list());
+  t.match(listed, { length: 1, 0: { key: 'k' } });
+
+  await store.put('/v/bad', codec.encode({ items: 1 }));
+  await t.rejects(view.get('bad'), { code: 'STORE_INVALID', message: /items: .*expected array/ });
+  const growing = store.values('/n/', { codec, schema: z.number().transform((n) => n + 1) });
+  await t.rejects(growing.set('k', 1), { message: /changes its own output/ });
+});
+
 withClients('neither a codec nor a reader can change the bytes of a write', async (t, setting) => {
   const { store } = setting;
   const codec = {
