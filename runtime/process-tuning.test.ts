@@ -179,3 +179,26 @@ t.test("V8's background threads leave a core to the replica, unless the user set
   t.strictSame(replicaFlags(2, '--v8-pool-size=8'), []);
   t.end();
 });
+
+t.test('under a real heap limit of 32 MiB, 30,000 leases fit and raise no alarm', async (t) => {
+  const load = (path: string): string => `require(${JSON.stringify(join(__dirname, path))})`;
+  const program = `(async () => {
+    const { Bench, times } = ${load('../store/state/test-support.js')};
+    const { Fill, ROOM } = ${load('../store/state/fill.js')};
+    const { memory } = ${load('member/buffer-sizes.js')}.bufferSizes();
+    const bench = await Bench.open();
+    let id = 0;
+    const grant = () =>
+      ({ kind: 'leaseGrant', leaseId: String(++id).padStart(16, '0'), ttlSeconds: 60 });
+    while (id < 30000) await bench.apply(...times(1000, grant));
+    const [index, tables] = [bench.store.index, bench.store.tableSizes()];
+    const sizes = { index, tables, usedBytes: 0, fileBytes: 0, density: 1 };
+    const isFull = new Fill(sizes, { ...memory, quotaBytes: 2 ** 31 }).exceeds(ROOM);
+    console.log(JSON.stringify({ leases: tables.leases, isFull, heapBytes: memory.heapBytes }));
+  })()`;
+  const args = ['--max-old-space-size=32', '--max-semi-space-size=1', '-e', program];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env: {} });
+  const { heapBytes, ...found } = JSON.parse(stdout) as { heapBytes: number };
+  t.strictSame(found, { leases: 30_000, isFull: false });
+  t.ok(heapBytes < 32 * MIB, 'the budget follows the limit');
+});

@@ -2,6 +2,7 @@
  * Every public function and method rejects an unknown option and a wrong type, without effect. It
  * obeys valid options in any kind of object.
  */
+import { generateKeyPairSync } from 'node:crypto';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
@@ -168,6 +169,39 @@ t.test('so do a restore and the API server', async (t) => {
     await using api = createApiServer(as({ kv: memory.kv, limits }));
     t.has(api.limits, { requestTimeoutMs: 1_234, writeRequestsInFlightMax: Infinity }, name);
   }
+});
+
+t.test("so do explore, a signer and a Pod runtime, and a user's kv may be a proxy", async (t) => {
+  const root = t.testdir({ 'scenario.yaml': 'steps: [{ run: "true" }]' });
+  const scenario = join(root, 'scenario.yaml');
+  await t.rejects(explore(asGetters({ scenario, command: ['true'], steps: [9] })), /no step 9/);
+
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const signingKey = privateKey.export({ type: 'pkcs8', format: 'pem' });
+  const issuer = 'https://issuer.test';
+  await using memory = await openMemoryStore();
+  const get = (_: object, name: string | symbol): unknown => {
+    const value: unknown = Reflect.get(memory.kv, name);
+    return typeof value === 'function' ? value.bind(memory.kv) : value;
+  };
+  const kv = new Proxy({}, { get }) as typeof memory.kv;
+  for (const [name, as] of Object.entries(FORMS)) {
+    const options = { issuer, signingKey, acceptedKeys: [], audiences: ['mine'] };
+    const tokens = new ServiceAccountTokens(as(options));
+    t.same(tokens.audiences, ['mine'], name);
+    t.same(await tokens.verify(await tokens.sign({ iss: issuer } as never)), { iss: issuer }, name);
+    let controls = 0;
+    const runtime = as({
+      level: 'shared' as const,
+      runs: () => false,
+      openPod: () => Promise.reject(new Error('no Pod runs')),
+      onControl: () => (controls += 1),
+    });
+    await createApiServer({ kv, workloads: as({ runtime }) })[Symbol.asyncDispose]();
+    t.equal(controls, 1, name);
+  }
+  const withoutTxn: unknown = Object.create(kv, { txn: { value: undefined } });
+  t.throws(() => createApiServer({ kv: withoutTxn as never }), /"kv" must be .*txn/);
 });
 
 t.test('keelson/store', async (t) => {

@@ -4,6 +4,8 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import type { Link, Network } from '../../base/ports/network';
+import { ManualClock } from '../../base/test-support/manual-clock';
+import { ClientMemory, STALL_CHECK_MS } from '../client-memory';
 import { startCluster } from '../client/values/test-support';
 import type { KeyValue, Operation, Revision, Txn, TxnResult } from '../kv';
 import { withLocalKeys } from '../replica/leases/leader-leases';
@@ -12,6 +14,7 @@ import { readServerFrame } from './codec/server-codec';
 import { loneShare } from '../test-support/etcd-member';
 import { callLease } from './lease-calls';
 import { joinResult, PART_BYTES, splitResult, type ResultPart } from './result-parts';
+import { HeldResponses } from './server/held-responses';
 import { SplitResponses } from './server/split-responses';
 import type { ServedStore } from './server/watch-source';
 
@@ -186,6 +189,34 @@ t.test('parts leave as the link drains, and a result without room is dropped', (
   add(4 * MIB);
   queue.close();
   t.same(ends, ['txn', 'txn'], 'a closed connection has no pending requests');
+  t.end();
+});
+
+t.test('under a full budget, a reader that takes 1 MiB in 5 s keeps its connection', (t) => {
+  const clock = new ManualClock();
+  const memory = new ClientMemory({ bytesMax: 64 * MIB, clock });
+  const open = (address: string) => memory.open({ address, close: () => undefined });
+  const reader = open('reader');
+  const asking = open('asking');
+  const link = { bufferedBytes: 0 };
+  const held = new HeldResponses(link, reader);
+  const split = new SplitResponses(link, reader);
+  const result = deletionOf(Array<KeyValue>(58).fill(pairOf('k', MIB)));
+  split.add(splitResult({ kind: 'txn', result })!, {
+    writePart: () => void (link.bufferedBytes += MIB),
+    finish: () => undefined,
+  });
+  held.countLink();
+  for (let i = 0; i < 20; i++) {
+    link.bufferedBytes -= MIB;
+    held.countLink();
+    split.onDrain();
+    held.countLink();
+    clock.advance(STALL_CHECK_MS);
+    t.notOk(asking.makeRoom(30 * MIB));
+  }
+  clock.advance(STALL_CHECK_MS);
+  t.ok(asking.makeRoom(30 * MIB), 'until it stops reading');
   t.end();
 });
 

@@ -6,13 +6,15 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect as connectTls } from 'node:tls';
 import t, { type Test } from 'tap';
 import { assert, InvariantError } from '../../assert';
 import { Http2Connection, wrapSocket } from '../../http';
 import { containFaults } from '../../http/contain-faults';
 import type { Acceptor } from '../../ports/network';
+import { testCertificate } from '../../test-support/ca-hierarchy';
 import { RealClock } from '..';
-import { closerOf, type WebHandler } from './http-listener';
+import { closerOf, createUpgradeServer, type WebHandler } from './http-listener';
 import { WsNetwork } from './ws-network';
 
 const nothing = (): void => undefined;
@@ -132,6 +134,41 @@ t.test('after its first bytes, a connection may be quiet for any time', async (t
     await text(socket);
   }
   t.strictSame(timeouts, [0, 0]);
+});
+
+t.test('the timeouts for TLS and headers spare an idle client and an open body', async (t) => {
+  const identity = await testCertificate('CN=member');
+  const timeouts: number[] = [];
+  const server = createUpgradeServer(
+    { identity },
+    { onRequest: (request, response) => request.resume().on('end', () => response.end('served')) },
+  );
+  server.on('secureConnection', (socket: Socket) => timeouts.push(socket.timeout ?? 0));
+  t.teardown(closerOf(server));
+  Object.assign(server, { connectionsCheckingInterval: 5 });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const send = (first: string): Socket => {
+    const socket = connectTls({ port, host: '127.0.0.1', rejectUnauthorized: false });
+    socket.on('error', nothing).write(first);
+    return socket;
+  };
+  const head = 'POST / HTTP/1.1\r\nHost: a\r\n';
+  const last = 'Connection: close\r\n';
+  const idle = send(`${head}\r\n`);
+  await once(idle, 'data');
+  const uploading = send(`${head}${last}Content-Length: 1\r\n\r\n`);
+  await once(server, 'request');
+
+  const { headersTimeout } = server;
+  t.equal(headersTimeout, 300_000);
+  server.headersTimeout = 1;
+  t.match(await text(send(head)), / 408 /, 'a younger connection has timed out');
+  server.headersTimeout = headersTimeout;
+  idle.write(`${head}${last}\r\n`);
+  uploading.write('x');
+  t.match(await Promise.all([text(idle), text(uploading)]), [/served$/, /served$/]);
+  t.strictSame(timeouts, [0, 0, 0], 'no timer outlasts a handshake');
 });
 
 t.test('a close waits for an adopted socket, whose client still gets its bytes', async (t) => {

@@ -13,6 +13,7 @@ import { planEtcdCluster, startEtcd, startMember } from '../../../cluster-test/l
 import { run } from '../../../cluster-test/launch/kubectl';
 import { KEELSON } from '../../../cluster-test/launch/process-cluster';
 import { checkOwnCertificate, checkPeerCertificates } from '../../../admin/etcd-check/certificates';
+import { checkMove } from '../../../admin/etcd-check/check-move';
 import { newAuthority, type Files } from '../../../runtime/replica/test-support/real-members';
 
 const directory = t.testdir({ tmp: {} });
@@ -145,6 +146,21 @@ t.test(
     t.match(stdout, /^ok +members: The new cluster would have new$/m);
   },
 );
+
+t.test("keelson's directory may be a new volume", async (t) => {
+  const dataDir = join(directory, 'with-volume');
+  const levelsWith = async (...entries: string[]) => {
+    for (const entry of entries) mkdirSync(join(dataDir, 'keelson', entry), { recursive: true });
+    const member = { bootstrap: { dataDir } } as Parameters<typeof checkMove>[1];
+    for await (const [topic, findings] of checkMove(dataDir, member, { scratch, clock })) {
+      if (topic === 'directory') return findings.map(({ level }) => level);
+    }
+    return undefined;
+  };
+  const clock = new RealClock();
+  t.same(await levelsWith('lost+found', '.snapshot', '.zfs'), ['warn'], 'etcd has no data there');
+  t.same(await levelsWith('mine'), ['fail']);
+});
 
 async function peerWith(t: Test, { cert, key }: Files): Promise<string> {
   const server = createServer({ cert: readFileSync(cert), key: readFileSync(key) }, (socket) =>

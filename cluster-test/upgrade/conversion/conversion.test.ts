@@ -7,6 +7,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { salvageDirectory } from '../../../backup/save/salvage';
 import { EMPTY_BYTES, equalBytes } from '../../../base/encoding/bytes';
 import { RealClock, RealDisk } from '../../../base/node';
 import { SeededRandom } from '../../../base/ports/random';
@@ -298,4 +299,12 @@ t.test('an old backup is verified, and becomes a stream of today', async (t) => 
     const flipped = stream.map((byte, i) => (i === at ? byte ^ 4 : byte));
     await t.rejects(upgrade(flipped), { code: 'STORE_CORRUPT' });
   }
+});
+
+t.test('an intact directory of 0.9.0 is salvaged whole', async (t) => {
+  const root = t.testdir();
+  await unpack('0.9.0-shared-store', root);
+  const report = await salvageDirectory(join(root, 'stopped', 'data'), join(root, 'saved'), {});
+  t.has(report, { isComplete: true });
+  t.ok(report.keys > 0);
 });

@@ -3,12 +3,16 @@ import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { SeededRandom, type Random } from '../../../base/ports/random';
+import { txnAnswerBytes } from '../../answer-size';
 import type { CommandResult } from '../../command';
 import type { StoreError } from '../../errors';
 import { failureOf } from '../../etcd/client/failure';
 import { toGrpcError } from '../../etcd/refusals';
 import type { Compare, Operation, Revision, Txn } from '../../kv';
+import { checkTxnAnswer } from '../../etcd/services/range-reading';
+import { evaluateTxnAt } from '../../state';
 import { Bench, put as putCommand } from '../../state/test-support';
+import { loneShare } from '../../test-support/etcd-member';
 import { World } from '../../test-support/wire-world';
 import type { WriteAttempt } from '../../write-id';
 import { originalResult } from './original-result';
@@ -211,4 +215,15 @@ t.test('a write whose result has outgrown the limit says that it took effect', a
   t.match(error, { code: 'STORE_ANSWER_TOO_LARGE', retriable: false, message, details });
   t.equal(bench.store.revision(), 5);
   t.match(failureOf(toGrpcError(error)), { code: 'STORE_ANSWER_TOO_LARGE', message });
+});
+
+t.test('a result of 255 MiB is within the limit', async (t) => {
+  const bench = await Bench.open();
+  for (const key of ['big1', 'big2', 'big3']) await bench.one(putCommand(key, 'v'.repeat(2 ** 20)));
+  const range = { start: utf8('big'), end: utf8('bih') };
+  const read = { kind: 'range', range, revision: 0, limit: 0 } as Operation;
+  const txn = { compare: [], success: Array<Operation>(85).fill(read), failure: [] };
+  const result = await evaluateTxnAt(txn, bench.store.revision(), bench.store);
+  t.equal(Math.floor(txnAnswerBytes(result, Infinity) / 2 ** 20), 255);
+  t.doesNotThrow(() => checkTxnAnswer(result, loneShare()), "also for etcd's API");
 });

@@ -1,8 +1,14 @@
-/** Which certificates a record covers (S89). */
+/** Which certificates a record covers, and what their holder is told (S89). */
 import t from 'tap';
+import type { Acceptor, Link, Network } from '../../../base/ports/network';
+import { ManualClock } from '../../../base/test-support/manual-clock';
+import { CLOSE_CODES } from '../../../raft';
+import { encodeHello } from '../../../raft/transport/codec';
 import { initialMemberTable } from '../../../raft/service/member-table';
 import { idOf } from '../../test-support/etcd-member';
+import { guardedNetwork } from './guarded-network';
 import { isWithdrawn, marksOf, memberIdName, recordOf } from './records';
+import type { Withdrawals } from './withdrawals';
 
 const HEALED = idOf(1);
 const REMOVED = idOf(2);
@@ -46,4 +52,30 @@ t.test('a record covers the certificates of its member, and none that others nee
   const all = new Set(['name=a', 'name=b']);
   t.notOk(isWithdrawn({ dnsNames: ['a', 'b'] }, all, tableOf('a', 'b')), 'each was replaced');
   t.end();
+});
+
+t.test('a removed member whose hello takes nearly 5 s learns of its removal (R56)', async (t) => {
+  const clock = new ManualClock();
+  const withdrawals = { admit: () => undefined, isRemoved: (id: string) => id === REMOVED };
+  const { promise: accepting, resolve } = Promise.withResolvers<Acceptor>();
+  const network = { listen: (_address: string, accept: Acceptor) => resolve(accept) };
+  const guarded = guardedNetwork(
+    network as unknown as Network,
+    withdrawals as unknown as Withdrawals,
+    clock,
+  );
+  await guarded.listen('a:1', () => undefined);
+  const accept = await accepting;
+  const ids = { clusterId: idOf(9), memberId: REMOVED, expectedPeerId: HEALED, logId: idOf(8) };
+  const numbers = { versionMin: 1, versionMax: 1, incarnation: 1, storeSchema: 1 };
+  const codeAfter = (ms: number): number | undefined => {
+    const codes: number[] = [];
+    const link = { close: (code: number) => void codes.push(code) };
+    const handler = accept(link as unknown as Link, 'raft');
+    clock.advance(ms);
+    if (codes.length === 0) handler?.onFrame(encodeHello({ ...ids, ...numbers, address: 'c:1' }));
+    return codes[0];
+  };
+  t.equal(codeAfter(4_999), CLOSE_CODES.removedMember);
+  t.equal(codeAfter(5_000), CLOSE_CODES.certificate);
 });

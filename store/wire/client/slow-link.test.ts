@@ -159,3 +159,33 @@ t.test('a list outlasts the timeout only while its parts arrive', async (t) => {
     code: 'STORE_TIMEOUT',
   });
 });
+
+/** A network whose links send at 100 kB/s. As on a WebSocket, receipts arrive meanwhile. */
+function uploading({ simulator }: World, own: Network): Network {
+  const dial: Network['dial'] = (...given) => {
+    const link = own.dial(...given);
+    const send = link.send.bind(link);
+    let endMs = 0;
+    link.send = (frame) => {
+      const copy = Uint8Array.from(frame);
+      endMs = Math.max(endMs, simulator.nowMs) + copy.length / BYTES_PER_MS;
+      simulator.schedule(endMs - simulator.nowMs, () => void send(copy));
+      return true;
+    };
+    const get = (): number => Math.floor(Math.min(simulator.nowMs, endMs));
+    return Object.defineProperty(link, 'receivedBytes', { get });
+  };
+  return { listen: (...given) => own.listen(...given), dial };
+}
+
+t.test('a put may take nearly the whole request timeout to upload', async (t) => {
+  const { world } = await setUp(t.name);
+  for (const [bytes, options] of [
+    [900_000, {}],
+    [1_500_000, { requestTimeoutMs: 16_000 }],
+  ] as const) {
+    const client = world.client(['a'], (own) => uploading(world, own), options);
+    const putting = client.optimisticPut(utf8(`${bytes}`), new Uint8Array(bytes), NONE);
+    t.has(await world.run(putting, 20_000), { succeeded: true });
+  }
+});

@@ -120,6 +120,7 @@ t.test('hooks hold back a start and a stop, and an exec probe decides', async (t
 
 t.test("a mapped container's probe is excused only for files of its image", async (t) => {
   let output = '';
+  const excuses: string[] = [];
   const container = { ...OPERATOR, args: ['touch /healthy; sleep 9'], workingDir: '/tmp' };
   const action = execAction(
     {
@@ -129,7 +130,7 @@ t.test("a mapped container's probe is excused only for files of its image", asyn
         new Promise((resolve) => stderr!.write(output, () => resolve(output === '' ? 0 : 1))),
     },
     container,
-    () => undefined,
+    (message) => void excuses.push(message),
   );
   const passes = async (text: string) => {
     output = text;
@@ -141,6 +142,7 @@ t.test("a mapped container's probe is excused only for files of its image", asyn
   for (const text of [missing('/app/run.sh'), 'sh: 1: redis-cli: not found', ''])
     t.ok(await passes(text), text);
   t.notOk(await passes(missing('/app/run.sh')), 'not after a success');
+  t.match(excuses, { length: 2, 0: /run\.sh/, 1: /redis-cli/ }, 'a success is no false pass');
 });
 
 t.test('an attempt speaks HTTP, HTTPS and gRPC, and stays in its container', async (t) => {
