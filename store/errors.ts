@@ -43,8 +43,8 @@ export type StoreError = KeelsonError<StoreErrorCode>;
 /** The advice appended to every message about a corrupt state (S7). */
 export const DAMAGED_STATE_REMEDY =
   'Nothing was changed. Restart the member to rebuild its state from a peer. In a ' +
-  'single-member cluster, stop it, and run keelson repair, which keeps what is readable. Or ' +
-  'restore the latest backup (keelson snapshot restore). Run keelson verify for details';
+  'single-member cluster, stop it, and run keelson repair DIR, which keeps what is readable. ' +
+  'Or restore the latest backup (keelson snapshot restore). Run keelson verify for details';
 
 /** Creates a store error, taking `retriable` and `outcome` from {@link STORE_ERRORS}. */
 export function storeError(

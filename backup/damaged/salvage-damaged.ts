@@ -16,6 +16,7 @@ import type { MemberAddress } from '../../store/membership';
 import { readAll, type EngineEntry, type EngineSet, type KvEngine } from '../../store/engine';
 import { LevelRemains } from '../../store/engine/level/recovery/remains';
 import { describeOtherLog } from '../../store/replica';
+import { revisionAtTime } from '../../store/first-revision';
 import { asRange } from '../../store/key-range';
 import type { KeyRange, Revision } from '../../store/kv';
 import {
@@ -117,7 +118,7 @@ export async function salvageDamaged(options: SalvageOptions): Promise<SalvageRe
   const auth = usableAuth(state.auth(), doubts, options);
   const losses = describeLosses(assessed, auth);
   const isComplete = !doubts.hasKeys && losses.length === 0;
-  const revision = (state.revision() + (isComplete ? 0 : PARTIAL_BUMP)) as Revision;
+  const revision = isComplete ? state.revision() : bumped(state.revision(), options.madeMs);
 
   await putChanges(
     engine,
@@ -147,6 +148,12 @@ export async function salvageDamaged(options: SalvageOptions): Promise<SalvageRe
   const bytes = await writeSnapshot(saved, options).finally(() => saved.close());
   const damage = [...remains.damage];
   return { isComplete, revision, keys, bytes, ranges, lostChanges, losses, damage, peers };
+}
+
+/** Not beyond the clock's revision, or a later restore of a backup would go back (S97). */
+function bumped(revision: Revision, nowMs: number): Revision {
+  const byTime = revisionAtTime(nowMs, revision);
+  return Math.min(revision + PARTIAL_BUMP, byTime > revision ? byTime : Infinity) as Revision;
 }
 
 async function openRemains({ disk, convert }: SalvageOptions): Promise<LevelRemains> {

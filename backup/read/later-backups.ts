@@ -44,8 +44,9 @@ export async function rejectOldCopy(
   if (file === undefined) return;
   throw new CommandError(
     `${location} is an old copy: its backup ${file} has later writes. If its latest directory ` +
-      'exists, put that back. Otherwise choose. To go on with the backup, add the flags that ' +
-      `docs/store/recovery.md names to \`keelson snapshot restore ${quoteForShell(file)}\`. To go ` +
+      'exists, put that back. Otherwise choose. To go on with the backup, run ' +
+      `\`keelson snapshot restore ${quoteForShell(file)}\` with the flags for your kind of cluster ` +
+      '(docs/store/recovery.md#when-all-disks-are-lost). To go ' +
       `on with this copy, and lose those writes, run \`keelson repair ${quoteForShell(location)}\`. ` +
       'If this is a second store on purpose, start it with another --backup-dir.',
   );

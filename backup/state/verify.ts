@@ -29,7 +29,7 @@ const LOG_REMEDY =
   'says what is lost and how to go on';
 const STATE_REMEDY =
   'start the member to rebuild its state from a peer. In a single-member cluster, restore the ' +
-  'latest backup (keelson snapshot restore), or go on with what is readable (keelson repair)';
+  'latest backup (keelson snapshot restore), or go on with what is readable (keelson repair DIR)';
 
 /**
  * Reads every record; throws a `CommandError` that names the corruption and its remedy. A `blank`

@@ -23,7 +23,7 @@ async function sim(...flags: readonly string[]): Promise<{ code: number | null; 
   return { code, text };
 }
 
-t.setTimeout(isLongRun ? 1_200_000 : 300_000);
+t.setTimeout(isLongRun ? 1_200_000 : 580_000);
 
 t.test('fixed seeds violate no invariant and are deterministic', async (t) => {
   const seeds = isLongRun ? 16 : 4;

@@ -376,6 +376,6 @@ t.test('a store that its log does not continue is rejected at start (R44)', asyn
   await cluster.simulator.runUntilSettled(life.wal.releaseUpTo(index));
   const beforeTheLog = startWith({ index: (index - 1) as Index, term, confState });
   t.throws(beforeTheLog, { code, message: 'entries between them are missing' });
-  t.throws(beforeTheLog, { message: /mount it.*single-member cluster, .*restore.*salvage/ });
+  t.throws(beforeTheLog, { message: /mount it.*single-member cluster, .*restore.*repair/ });
   t.strictSame(startWith({ index, term, confState })(), confState);
 });

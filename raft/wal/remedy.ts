@@ -8,15 +8,15 @@ const MOUNT_OR_REPLACE =
   'single-member cluster,';
 
 /** The operator's recovery options, safest first. */
-export const REPLACE_MEMBER = `${MOUNT_OR_REPLACE} keelson repair keeps the readable part`;
+export const REPLACE_MEMBER = `${MOUNT_OR_REPLACE} keelson repair DIR keeps the readable part`;
 
 /** For a member without any segment, which leaves nothing to repair. */
 export const MISSING_LOG_REMEDY =
-  `${MOUNT_OR_REPLACE} restore a backup, or run keelson repair, which goes on with the state. ` +
-  'That may lack the last writes';
+  `${MOUNT_OR_REPLACE} run keelson snapshot restore with a backup. Or run keelson repair DIR, ` +
+  'which goes on with the state. That may lack the last writes';
 
 /** For a state that the log does not continue, which no repair of the log changes. */
-export const MISMATCHED_STATE_REMEDY = `${MOUNT_OR_REPLACE} restore a backup, or go on with what is left: keelson repair`;
+export const MISMATCHED_STATE_REMEDY = `${MOUNT_OR_REPLACE} restore a backup, or go on with what is left: keelson repair DIR`;
 
 /** For a single member, whose missing entries no peer has. */
 export function acceptLossRemedy(location: string): string {

@@ -4,6 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { quoteForShell } from '../../base/encoding/shell';
 import { CommandError } from '../../base/failure';
 import { REPAIR_FOLDER } from '../../base/files/member-entries';
 import { describeLossRemedy } from '../../raft/identity/loss-remedy';
@@ -75,7 +76,9 @@ export function rejectLostData(
   // The data may be one level down.
   if (isKnown && existsSync(directory)) checkMemberDirectory(directory, 'rejected');
   if (existsSync(join(directory, REPAIR_FOLDER))) {
-    throw new CommandError(`A repair of ${directory} was interrupted. Run keelson repair again.`);
+    throw new CommandError(
+      `A repair was interrupted. Run keelson repair ${quoteForShell(directory)}`,
+    );
   }
   const loss = `The data of ${member.name} in ${directory} is missing, though the member has run.`;
   throw new CommandError(

@@ -6,6 +6,7 @@ import { isMemberEntry, isVolumeEntry } from '../../base/files/member-entries';
 import type { DirectoryLock } from '../../base/ports/disk';
 import { systemCode } from '../../base/node/errors';
 import type { RealDisk } from '../../base/node/disk/real-disk';
+import { quoteForShell } from '../../base/encoding/shell';
 import { seal } from '../../base/encoding/sealed-json';
 import { decodeRecord, type RecordFormat } from '../../raft/identity/record';
 import { describeCorruptFile, IDENTITY } from '../../store/replica/records/identity';
@@ -162,7 +163,7 @@ export function checkMemberDirectory(directory: string, otherFiles: OtherFiles):
     ? "It holds a member's data, so keep it. Use it as the directory, or move its contents up."
     : lacksData(directory)
       ? "Choose a store's own directory, or a new one."
-      : 'If a single member has lost that file, run keelson repair.';
+      : `If a single member has lost that file, run keelson repair ${quoteForShell(directory)}`;
   throw new CommandError(
     `${directory} is not a member directory: it is not empty and has no member.json. ` +
       `${path} is in the way. ${remedy}`,

@@ -186,6 +186,7 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/core/history.ts',
   'raft/core/lineage.ts',
   'raft/core/position.ts',
+  'raft/errors.ts',
   'raft/identity/founder-id.ts',
   'raft/identity/hints.ts',
   'raft/identity/loss-remedy.ts',

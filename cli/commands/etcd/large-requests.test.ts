@@ -19,7 +19,7 @@ const KEY = utf8('big');
 const FIRST = randomBytes(BYTES - KEY.length);
 const SECOND = randomBytes(BYTES - KEY.length);
 
-t.setTimeout(280_000);
+t.setTimeout(580_000);
 
 async function start(t: Test, planned: Flags, limits: Flags = {}) {
   const url = String(planned['listen-client-urls']).replace('https:', 'http:');

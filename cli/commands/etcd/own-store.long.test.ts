@@ -74,7 +74,7 @@ t.test('a twin behind the advertised URLs gets no request and no password', asyn
 
   // A member that has recorded no mark can only be found by its cluster ID.
   const path = join(root, 'own/keelson/member-hints.json');
-  const { access } = JSON.parse(readFileSync(path, 'utf8'));
+  const { access } = JSON.parse(readFileSync(path, 'utf8')) as { access: object };
   writeFileSync(path, seal({ access: { ...access, logMark: undefined } }));
   t.equal((await keelson('kv', 'get', 'key', ...flags)).stdout, 'of the twin\n');
   t.match(sent(), 'the-password', 'the tap would have shown it');

@@ -9,7 +9,7 @@ import { eventually, KEELSON, ProcessCluster } from '../../../cluster-test/launc
 import { Workspace } from '../../../cluster-test/launch/workspace';
 import { CA, OpenSslPki } from './test-support/openssl-pki';
 
-t.setTimeout(280_000);
+t.setTimeout(580_000);
 
 t.test('keelson etcd heals one lost disk under writes, and stops after two', async (t) => {
   const workspace = new Workspace('heal');

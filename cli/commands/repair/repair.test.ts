@@ -8,6 +8,7 @@ import { nullLogger } from '../../../base/ports/logger';
 import { reserveAddress } from '../../../base/test-support/free-ports';
 import { openStore } from '../../../runtime/store-entry';
 import type { Revision } from '../../../store';
+import { revisionAtTime } from '../../../store/first-revision';
 import { runSnapshotSave } from '../snapshot/snapshot';
 import { runVerify } from '../verify/verify';
 import { outputOf, punch } from '../wal/test-support';
@@ -77,6 +78,16 @@ t.test('a copy whose WAL was read before its state goes on by the repair', async
   await repairMember(directory, {});
   const { keys, revision } = await contentOf(directory);
   t.same([keys, revision > last + 1], [KEYS, true]);
+});
+
+t.test('a second partial repair stays behind the revision of a later restore', async (t) => {
+  const { directory } = await crashedStore(t);
+  await repairMember(directory, {});
+  const { revision: before } = await contentOf(directory);
+  fs.rmSync(join(directory, 'wal'), { recursive: true });
+  const { report } = await repairMember(directory, {});
+  t.equal(report?.isComplete, false);
+  t.ok(report!.revision > before + 1 && report!.revision <= revisionAtTime(Date.now(), before));
 });
 
 t.test('a repair that is cut at any rename loses nothing, and the next finishes it', async (t) => {

@@ -11,7 +11,7 @@ export type SalvageFlags = SalvageSettings & SnapshotOutputFlags;
 
 const PARTIAL_EXIT_CODE = 2;
 const CAUSES: Record<DoubtfulRange['cause'], string> = {
-  unreadable: 'The last values of these keys are lost. A saved one is older',
+  unreadable: 'The last values of these keys are lost. Any that was saved is older',
   replayed: 'The last writes to these keys could not be replayed exactly',
   unlocated: 'Changes are lost, and it is unknown which keys they concerned',
   lostWrites: 'The WAL lacks entries that the readable state does not have either',

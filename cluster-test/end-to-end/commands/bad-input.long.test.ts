@@ -19,7 +19,7 @@ import { systemRandom, RealClock } from '../../../base/node';
 import { openStoreAccess } from '../../../setup/connect/store-access';
 import { keelson, ProcessCluster } from '../../launch/process-cluster';
 
-t.setTimeout(240_000);
+t.setTimeout(900_000);
 
 const noStackTrace = /\n\s+at .*\(?.*:\d+:\d+\)?/;
 

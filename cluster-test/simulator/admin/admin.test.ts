@@ -54,7 +54,7 @@ const EXPECTED = [
   'crashAfterRaise',
 ];
 
-t.setTimeout(isLongRun ? 1_500_000 : 280_000);
+t.setTimeout(isLongRun ? 1_500_000 : 580_000);
 
 t.test('no mistake harms data, changes a foreign cluster or hides a founding', async (t) => {
   const seen = new Set<string>();

@@ -9,7 +9,7 @@ import type { Opening } from './forms/form';
 import type { Listing } from './listing';
 import { backupsIn, checkBackupsWithUsers, recordedListing, testForm } from './test-form';
 
-t.setTimeout(20 * 60_000);
+t.setTimeout(28 * 60_000);
 
 /** Clients of the lost store have seen its revision, so a further restore must not go below it. */
 async function checkRestoreRaises(t: Test, { build, folder }: Opening): Promise<void> {

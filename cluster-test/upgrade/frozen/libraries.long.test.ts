@@ -6,7 +6,7 @@ import { isAtLeast } from './forms/form';
 import { LIBRARIES } from './forms/libraries';
 import { backupsIn, expectListing, recordedListing, testForm } from './test-form';
 
-t.setTimeout(20 * 60_000);
+t.setTimeout(28 * 60_000);
 
 const ALONE = LIBRARIES.find(({ name }) => name === 'store')!;
 

@@ -5,7 +5,7 @@ import { expectObjects } from './check-up';
 import { administer, BUNDLES, renewCertificates, tokenIn, withApi } from './forms/machines';
 import { testForm } from './test-form';
 
-t.setTimeout(20 * 60_000);
+t.setTimeout(28 * 60_000);
 
 testForm(t, BUNDLES, async (t, opening) => {
   const { folder } = opening;

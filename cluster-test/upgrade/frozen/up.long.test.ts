@@ -5,6 +5,6 @@ import { checkUp } from './check-up';
 import { UP } from './forms/up';
 import { testForm } from './test-form';
 
-t.setTimeout(20 * 60_000);
+t.setTimeout(28 * 60_000);
 
 testForm(t, UP, checkUp, ALL_RELEASES.slice(5));

@@ -94,6 +94,9 @@ t.test('a removed leader hands over and exits, and no write fails (R54)', async 
   const { sim, kv } = await cluster('remove');
   const { simulator } = sim;
   const leader = await sim.leader();
+  const isConnected = () => leader.replica!.peers().every((peer) => peer.isConnected);
+  await simulator.runUntil('the third member has connected', isConnected);
+  await simulator.runUntilSettled(put(kv, 'before'));
   const removing = kv.memberRemove(leader.memberId);
   const writing = Promise.all(Array.from({ length: 20 }, (_, i) => put(kv, `k${i}`)));
   const list = await simulator.runUntilSettled(removing);

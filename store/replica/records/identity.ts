@@ -1,8 +1,9 @@
 /** Reads and opens `member.json` (docs/internals/identity.md). */
 import { join } from 'node:path';
 import { parsePlain } from '../../../base/encoding/sealed-json';
+import { quoteForShell } from '../../../base/encoding/shell';
 import type { Disk } from '../../../base/ports/disk';
-import { raftError } from '../../../raft';
+import { raftError } from '../../../raft/errors';
 import {
   OpenRecord,
   readRecord,
@@ -29,7 +30,7 @@ export const IDENTITY: RecordFormat<IdentityRecord | 'damaged'> = {
 export function describeCorruptFile(directory: string): string {
   return (
     `${join(directory, IDENTITY.file)} is corrupt. Replace this member if it has peers. ` +
-    'Otherwise run keelson repair.'
+    `Otherwise run keelson repair ${quoteForShell(directory)}`
   );
 }
 

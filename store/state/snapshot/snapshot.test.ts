@@ -200,7 +200,7 @@ t.test('a new namespace or meta record has its row in the table', (t) => {
   const local = Object.values(META_KEYS).filter((key) => !snapshotMetaKeys().includes(key));
   const { flushed, installed, damaged, retention, unchecked, index } = META_KEYS;
   const ofOneEngine = [flushed, installed, damaged, retention, unchecked, index];
-  const ofOneMember = [META_KEYS.grants, META_KEYS.newGrants, META_KEYS.untimed];
+  const ofOneMember = [META_KEYS.grants, META_KEYS.newGrants, META_KEYS.untimed, META_KEYS.walId];
   t.same(local, [...ofOneEngine, ...ofOneMember], 'what is about one engine stays there');
   t.end();
 });

@@ -13,7 +13,7 @@ export const LIMIT_SECONDS = 30 * 60;
 export const TURNS_MAX = 24;
 
 /** What the recorded times do not show. Work beside the tests counts with half of its CPU time. */
-const OTHER_WORK = { install: 170, typesAndLint: 120, buildsOfReleases: 60, runOnEtcd: 20 };
+const OTHER_WORK = { install: 170, typesAndLint: 150, buildsOfReleases: 60, runOnEtcd: 20 };
 
 /** The seconds of a run that are not spent on test files. */
 export const OTHER_SECONDS: number = Object.values(OTHER_WORK).reduce((sum, each) => sum + each);
