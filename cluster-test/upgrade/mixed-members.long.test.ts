@@ -42,9 +42,15 @@ async function asRoot(member: EtcdMember, path: string, body: object): Promise<R
   return post(member, path, body, await logIn(member));
 }
 
+/** The members' limits differ, so a retry must not go to another one. */
 function connect({ port }: EtcdMember) {
   const login = { user: ROOT.name, password: ROOT.password };
-  return connectStore({ endpoints: [`127.0.0.1:${port}`], insecurePlaintext: true, ...login });
+  return connectStore({
+    endpoints: [`127.0.0.1:${port}`],
+    followMembers: false,
+    insecurePlaintext: true,
+    ...login,
+  });
 }
 
 async function expectSameState(t: Test, members: readonly EtcdMember[]): Promise<void> {

@@ -43,8 +43,8 @@ export class SimDisk {
   readonly conditions: SimDiskConditions = { ...GOOD_DISK };
   /** Called before each operation that changes the disk; may kill the process. */
   beforeChange: (operation: string, path: string) => void = () => undefined;
-  /** Called with the process whose sync has just failed. That process must exit (R61). */
-  onSyncFailed: (process: SimProcess) => void = () => undefined;
+  /** Called with the process whose sync has just failed, and the file (R61). */
+  onSyncFailed: (process: SimProcess, path: string) => void = () => undefined;
   /** Called when a read returns stale data. */
   onStaleRead: () => void = () => undefined;
   /** When the last in-flight operation completes. */
@@ -357,7 +357,7 @@ class SimFile implements DiskFile {
       this.#isBroken = true;
       // As on Linux, the pages are now marked clean although they never reached the disk.
       this.#inode.forgetDirty();
-      this.#disk.onSyncFailed(this.#process);
+      this.#disk.onSyncFailed(this.#process, this.#path);
       throw systemError('EIO', this.#path);
     }
     this.#inode.sync();

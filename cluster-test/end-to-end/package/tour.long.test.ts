@@ -34,7 +34,8 @@ async function openTerminals(t: Test) {
     await Promise.all([one.close(), two.close()]);
     const dataDir = join(cwd, 'keelson-tour', '.keelson');
     if (fs.existsSync(join(dataDir, 'up.json'))) await keelson(['down', '--data-dir', dataDir]);
-    fs.rmSync(cwd, { recursive: true, force: true });
+    // A process that is still ending may write there.
+    fs.rmSync(cwd, { recursive: true, force: true, maxRetries: 10 });
   });
   for (const shell of [one, two]) {
     await shell.prompt();

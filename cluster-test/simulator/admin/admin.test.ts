@@ -4,7 +4,7 @@ import { isLongRun } from '../../../base/test-support/run-size';
 import { runAdminSeed } from './run-admin-seed';
 
 /** Few seeds that have each kind of event between them, and detect the mutants. */
-const QUICK_SEEDS = [1, 5, 10, 11, 12, 13, 14, 15, 17, 20, 21, 25, 29, 33, 47, 58];
+const QUICK_SEEDS = [1, 5, 10, 11, 12, 13, 14, 15, 17, 20, 21, 25, 29, 31, 33, 47, 58, 62];
 const SEEDS = isLongRun ? Array.from({ length: 150 }, (_, i) => i) : QUICK_SEEDS;
 const EXPECTED = [
   'crash',

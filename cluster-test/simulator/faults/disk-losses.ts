@@ -14,6 +14,7 @@ import { enterService } from '../../../store/replica/membership/promotion';
 import type { MemberAddress } from '../../../store/membership';
 import { firstStart, type FirstIdentity, type FirstStartPorts } from '../../../store/replica';
 import type { ReplicaConfig } from '../../../store/replica';
+import { judgeEnding } from '../observers/endings';
 import type { ObservedCluster } from '../observers/observed-cluster';
 import { MEMBERS_MAX, peersOf, type ObservedMember } from '../observers/observed-member';
 import { drawDelay } from './fault';
@@ -150,7 +151,7 @@ export class DiskLosses {
   }
 
   async #heal(
-    { name }: Seat,
+    { name, holder }: Seat,
     process: FaultyProcess,
     ports: Partial<FirstStartPorts> & Pick<FirstStartPorts, 'disk'>,
   ): Promise<FirstIdentity | 'stopped'> {
@@ -179,6 +180,7 @@ export class DiskLosses {
         },
       );
     } catch (error) {
+      if (judgeEnding(error, holder, true) === 'restart') return 'stopped';
       if (!hasCode(error, 'RAFT_DIRECTORY_UNUSABLE')) throw error;
       this.#count('stoppedWithoutQuorum');
       return 'stopped';

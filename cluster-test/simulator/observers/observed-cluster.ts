@@ -88,7 +88,7 @@ export class ObservedCluster implements TapSink {
     const member = newMember(name, number, { disk, engines: this.#engines(name, 0) });
     disk.conditions.isForgettingNames = this.swarm.isForgettingNames;
     disk.onStaleRead = () => (member.injuries.isDamaged = true);
-    disk.onSyncFailed = (process) => this.#mustEnd(member, process);
+    disk.onSyncFailed = (process, path) => this.#mustEnd(member, process, path);
     disk.beforeChange = () => {
       if (member.crashInWrites > 0 && --member.crashInWrites === 0 && this.isUp(member)) {
         this.onCrashed(member, 'crashAtWrite');
@@ -217,8 +217,10 @@ export class ObservedCluster implements TapSink {
   }
 
   /** Checks that the process exits after a failed sync (R61). */
-  #mustEnd(member: ObservedMember, process: SimProcess): void {
+  #mustEnd(member: ObservedMember, process: SimProcess, path: string): void {
     this.note(`${member.name} sync failed`);
+    // That file never replaces the hints, and their next write starts from nothing.
+    if (path === 'member-hints.json.tmp') return;
     // Closing needs several disk operations, which may be slow.
     const noticeMs = FAILED_SYNC_NOTICE_MS + 10 * member.disk.conditions.latencyMaxMs;
     this.simulator.schedule(noticeMs, () => {
