@@ -28,7 +28,7 @@ export type { ClusterTime } from './control/clock';
 export type { FindingsOptions, MinimalRolesOptions, RequestFilter } from './control/control-api';
 export type { Fault, Faults, Held } from './control/faults';
 export type { Nodes, PodRule, Pods } from './control/pod-rules';
-export type { WaitOptions } from './control/wait-for';
+export type { WaitOptions } from '../base/faults/handle';
 export { explore, type ExploreOptions, type ExploreResult } from './explore/start-exploration';
 export type { Keelson, Snapshot, WebhookServing } from './keelson';
 export type { KeelsonOptions, UserOptions, WebhookOptions } from './options';

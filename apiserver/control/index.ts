@@ -17,4 +17,5 @@ export type { ResolvedResource } from './observation/resolve';
 export type { RbacObject } from './observation/minimal-roles';
 export type * from './inspection/contract';
 export type { MemberSource } from './inspection/cluster-monitor';
-export { checkOptions, integerOption, type ActionOptions, type OptionType } from './action-options';
+export { checkOptions } from './action-options';
+export { integerOption, type ActionOptions, type OptionType } from '../../base/faults/options';

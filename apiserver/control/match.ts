@@ -1,10 +1,12 @@
 /** Selects requests, for faults and for queries of the request log. */
+import { matchesPattern } from '../../base/faults/options';
 import { API_SERVER_USER } from '../auth';
-import { isJsonArray, isJsonObject } from '../machinery/json';
+import { isJsonObject } from '../machinery/json';
 import type { Json } from '../machinery/object';
-import { badRequest, quoted } from '../machinery/status';
+import { badRequest } from '../machinery/status';
 import { oneOf } from './query';
 import { resolveResource, type ResourceSources } from './resource-names';
+import { CHECKS } from './action-options';
 import type { RequestSubject } from './inspection/contract';
 
 /** The verbs that change objects. */
@@ -73,13 +75,6 @@ function isControllerSubject({ user, userAgent }: RequestSubject): boolean {
   return user === API_SERVER_USER.name && userAgent.startsWith('keelson-');
 }
 
-function matchesPattern(patterns: readonly string[] | undefined, value: string): boolean {
-  if (patterns === undefined) return true;
-  return patterns.some((pattern) =>
-    pattern.endsWith('*') ? value.startsWith(pattern.slice(0, -1)) : pattern === value,
-  );
-}
-
 /** Rejects an unknown field, verb or resource with a 400. */
 export async function parseMatch(
   sources: ResourceSources,
@@ -93,10 +88,7 @@ export async function parseMatch(
     values[field] = matchValues(field, value);
   }
   for (const verb of values.verb ?? []) oneOf('verb', verb, VERBS);
-  for (const pattern of [values.namespace, values.name, values.user].flat()) {
-    if (pattern?.slice(0, -1).includes('*') !== true) continue;
-    throw badRequest(`invalid pattern ${quoted(pattern)}: "*" is allowed only at the end`);
-  }
+  CHECKS.patterns([values.namespace, values.name, values.user].flat());
   if (values.resource !== undefined) {
     const keys: string[] = [];
     for (const text of values.resource) keys.push(...(await resourceKeys(sources, text, signal)));
@@ -122,8 +114,5 @@ async function resourceKeys(
 
 /** The strings of a match option, which is one string or a list. Throws a 400. */
 export function matchValues(field: string, value: Json | undefined): string[] {
-  const list = isJsonArray(value) ? value : [value];
-  const texts = list.filter((each) => typeof each === 'string');
-  if (texts.length > 0 && texts.length === list.length) return texts;
-  throw badRequest(`match.${field} must be a string or a non-empty list of strings`);
+  return CHECKS.matchValues(field, value);
 }

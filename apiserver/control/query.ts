@@ -1,6 +1,6 @@
 /** Typed query parameters of control routes. An invalid value is a 400. */
-import { nearestName } from '../../base/arguments/typos';
 import { badRequest, quoted } from '../machinery/status';
+import { CHECKS } from './action-options';
 
 /** A non-negative integer; undefined if the parameter is absent. */
 export function integerQuery(query: URLSearchParams, name: string): number | undefined {
@@ -44,13 +44,7 @@ export function oneOf<Choice extends string>(
   value: unknown,
   choices: readonly Choice[],
 ): Choice {
-  const choice = choices.find((each) => each === value);
-  if (choice !== undefined) return choice;
-  const problem =
-    value === undefined ? `missing ${what}` : `unknown ${what} ${JSON.stringify(value)}`;
-  const listed = `${problem} (supported: ${choices.join(', ') || 'none'})`;
-  const nearest = typeof value === 'string' ? nearestName(value, choices) : undefined;
-  throw badRequest(nearest === undefined ? listed : `${listed}. Did you mean "${nearest}"?`);
+  return CHECKS.oneOf(what, value, choices);
 }
 
 /** `true` or `false`; false if the parameter is absent. */

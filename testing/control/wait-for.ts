@@ -3,7 +3,8 @@ import { inspect } from 'node:util';
 import type { Finding, FollowEvent } from '../../apiserver/control';
 import type { ControlCalls } from '../../admin/api/client';
 import { formatFindings } from '../../admin/api/format-findings';
-import { checkFields, DURATION, isOptions } from '../../base/arguments/check-fields';
+import { isOptions } from '../../base/arguments/check-fields';
+import { checkWaitOptions, type WaitOptions } from '../../base/faults/handle';
 import {
   isNamedObject,
   targetOf,
@@ -16,11 +17,6 @@ import { queryOf } from './query';
 
 /** Returns the client for a call of `method`, or throws if the server was stopped. */
 export type ClientFor = (method: string) => ControlCalls;
-
-export interface WaitOptions {
-  /** In real time, even under fake timers; 4000 by default. */
-  readonly timeoutMs?: number;
-}
 
 /** A condition is met when it returns a truthy value. One that throws is not met yet. */
 export interface WaitFor {
@@ -54,11 +50,6 @@ type State = Seen | Seen[] | undefined;
 
 const OBJECTS_SHOWN_MAX = 10;
 
-/** Validates the options, and returns them as query parameters. */
-export function waitQuery(method: string, options: WaitOptions = {}): { timeoutMs?: number } {
-  return checkFields(method, options, { timeoutMs: DURATION });
-}
-
 /** Implements {@link WaitFor}. */
 export function waitForOn(clientFor: ClientFor): WaitFor {
   return (async (target: Target | NamedObject, condition?: unknown, options?: WaitOptions) =>
@@ -78,7 +69,7 @@ async function waitFor(
   options?: WaitOptions,
 ): Promise<State> {
   const isMet = predicateOf(target, condition);
-  const query = queryOf('waitFor', { ...target, ...waitQuery('waitFor', options) });
+  const query = queryOf('waitFor', { ...target, ...checkWaitOptions('waitFor', options) });
   const objects = new Map<string, Seen>();
   let state: State;
   let hasRead = false;

@@ -1,4 +1,6 @@
 /** The faults installed on one API server, and what they do at the moment they are added. */
+import { FAULTS_MAX, TOO_MANY_FAULTS } from '../../../base/faults/installed-fault';
+import { hasSchedule, withDefaultTimes } from '../../../base/faults/schedule';
 import type { JsonObject } from '../../machinery/object';
 import { badRequest, quoted } from '../../machinery/status';
 import { translated } from '../../storage';
@@ -6,14 +8,12 @@ import type { ControlDependencies } from '../dependencies';
 import { parseMatch, type Matcher } from '../match';
 import type { TrackedWatch } from '../observation/tracked-watch';
 import { controlNotFound } from '../route-table';
-import { Fault } from './fault';
-import type { Rule } from './rule';
-import { hasSchedule, parseFaultSpec, type FaultSpec } from './spec';
+import { Fault, type Rule } from './fault';
+import { parseFaultSpec, type FaultSpec } from './spec';
 import { compactNow } from './store-faults';
 import { disturbWatch } from './watch-faults';
 
-/** Every request is compared with every fault, and spent faults stay for their counts. */
-const FAULTS_MAX = 1000;
+const FIRE_ONCE = ['unreachable', 'compact', 'conflict'] as const;
 
 /** Faults in the order in which they were added. */
 export class FaultSet {
@@ -43,14 +43,12 @@ export class FaultSet {
     const matcher = await parseMatch(this.#dependencies, body['match'] ?? {}, signal);
     const spec = parseFaultSpec(body, matcher.verbs);
     const revision = spec.action === 'stale-read' ? await translated(kv.currentRevision()) : 0;
-    if (this.#faults.length >= FAULTS_MAX) {
-      throw badRequest(`at most ${FAULTS_MAX} faults can be installed: remove some first`);
-    }
+    if (this.#faults.length >= FAULTS_MAX) throw badRequest(TOO_MANY_FAULTS);
     const watches = this.#matchingWatches(matcher);
     const id = String(++this.#lastId);
     const fault = new Fault({
       id,
-      spec: withDefaultTimes(spec, watches.length),
+      spec: withDefaultTimes(spec, FIRE_ONCE, watches.length),
       matcher,
       revision,
     });
@@ -109,12 +107,4 @@ function firesAtOnce(spec: FaultSpec): boolean {
   if (spec.action === 'unreachable') return !hasSchedule(spec);
   const hasMatch = Object.keys(spec.match ?? {}).length > 0;
   return spec.action === 'compact' && !hasMatch && !hasSchedule(spec);
-}
-
-/** Limits the actions from which no client could recover if they fired on every retry. */
-function withDefaultTimes(spec: FaultSpec, openWatches: number): FaultSpec {
-  if (spec.action === 'chaos' || (spec.times ?? spec.probability) !== undefined) return spec;
-  if (['unreachable', 'compact', 'conflict'].includes(spec.action)) return { ...spec, times: 1 };
-  const endsWatch = spec.action === 'watch-close' || spec.action === 'watch-expire';
-  return endsWatch ? { ...spec, times: Math.max(1, openWatches - (spec.after ?? 0)) } : spec;
 }

@@ -13,10 +13,9 @@ import { CONNECTION_RESET } from '../observation/failure';
 import type { RequestSubject } from '../inspection/contract';
 import { noteFault, subjectOf } from '../subject';
 import { peekCreatedName } from './created-name';
-import type { Fault } from './fault';
+import type { Fault, Rule } from './fault';
 import type { FaultSet } from './fault-set';
 import { injectedError } from './injected-error';
-import type { Rule } from './rule';
 import { compactNow, staleFreshness } from './store-faults';
 import { isNameTaken, isSelected, rewriteObject } from './write-faults';
 

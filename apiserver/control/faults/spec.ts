@@ -2,40 +2,26 @@
  * Faults as users write them, and their validation. docs/kubernetes/faults.md describes each
  * action.
  */
-import { isJsonArray } from '../../machinery/json';
-import type { JsonObject } from '../../machinery/object';
-import { badRequest } from '../../machinery/status';
 import {
-  checkOptions,
+  DURATION_TYPES,
   integerOption,
+  SCHEDULE,
+  SCHEDULE_TYPES,
+  TIMED,
   type ActionOptions,
   type OptionType,
-} from '../action-options';
+} from '../../../base/faults/options';
+import type { Duration, FaultSchedule } from '../../../base/faults/schedule';
+import type { JsonObject } from '../../machinery/object';
+import { badRequest } from '../../machinery/status';
+import { checkOptions } from '../action-options';
 import { WRITE_VERBS, type RequestMatch } from '../match';
 import { oneOf } from '../query';
-
-/** Which of the matching requests a fault fires on; all of them by default. */
-export interface FaultSchedule {
-  /** Fire at most this many times. */
-  readonly times?: number;
-  /** Let this many matching requests pass first. */
-  readonly after?: number;
-  /** From 0 to 1. */
-  readonly probability?: number;
-  /** Determines the draws for `probability` and `jitterMs`; 0 by default. */
-  readonly seed?: number | string;
-}
 
 /** Limits a fault to writes that have passed admission and validation, and change their object. */
 export interface WriteSelection {
   /** The fields that must all change, such as `status.phase`; `true` for any change. */
   readonly changes?: true | readonly string[];
-}
-
-/** `ms`, plus a seeded random amount of up to `jitterMs`. */
-interface Duration {
-  readonly ms: number;
-  readonly jitterMs?: number;
 }
 
 /** Responds with a Status instead of serving the request. */
@@ -73,28 +59,18 @@ const TEXT: OptionType = { expected: 'a string', accepts: (value) => typeof valu
 
 /** The values that each option takes. */
 export const FAULT_OPTION_TYPES = {
-  times: integerOption(1),
-  after: integerOption(0),
-  probability: {
-    expected: 'a number from 0 to 1',
-    accepts: (value) => typeof value === 'number' && value >= 0 && value <= 1,
-  },
-  seed: {
-    expected: 'a number or a string',
-    accepts: (value) => typeof value === 'number' || typeof value === 'string',
-  },
+  ...SCHEDULE_TYPES,
   changes: {
     expected: 'true or a non-empty list of fields',
     accepts: (value) =>
       value === true ||
-      (isJsonArray(value) && value.length > 0 && value.every((each) => TEXT.accepts(each))),
+      (Array.isArray(value) && value.length > 0 && value.every((each) => TEXT.accepts(each))),
   },
   code: integerOption(400, 599),
   reason: TEXT,
   message: TEXT,
   retryAfterSeconds: integerOption(0),
-  ms: integerOption(0),
-  jitterMs: integerOption(0),
+  ...DURATION_TYPES,
   revisions: integerOption(1),
 } satisfies Record<string, OptionType>;
 
@@ -106,8 +82,6 @@ interface ActionType extends ActionOptions<keyof typeof FAULT_OPTION_TYPES> {
   readonly verbs?: readonly string[];
 }
 
-const SCHEDULE = ['times', 'after', 'probability', 'seed'] as const;
-const TIMED = ['ms', 'jitterMs', ...SCHEDULE] as const;
 const SELECTIVE = ['changes', ...SCHEDULE] as const;
 const EDIT_VERBS = WRITE_VERBS.filter((verb) => verb !== 'create');
 
@@ -143,18 +117,10 @@ export function parseFaultSpec(body: JsonObject, matchedVerbs: readonly string[]
   const usualVerbs: readonly string[] = 'changes' in body ? WRITE_VERBS : matchedVerbs;
   const { verbs = usualVerbs } = FAULT_ACTIONS[action];
   checkOptions(body, { action, ...FAULT_ACTIONS[action] }, FAULT_OPTION_TYPES);
-  if (body['jitterMs'] !== undefined && body['ms'] === undefined) {
-    throw badRequest('jitterMs requires the option "ms"');
-  }
   const unaffected = matchedVerbs.find((verb) => !verbs.includes(verb));
   if (unaffected !== undefined) {
     const subject = verbs === usualVerbs ? 'option "changes"' : `action "${action}"`;
     throw badRequest(`${subject} applies to ${verbs.join(', ')}, not to ${unaffected}`);
   }
   return body as unknown as FaultSpec;
-}
-
-/** Whether a rule says which of the matching requests it fires on. */
-export function hasSchedule({ times, after, probability }: FaultSchedule): boolean {
-  return (times ?? after ?? probability) !== undefined;
 }

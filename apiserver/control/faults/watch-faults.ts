@@ -1,8 +1,7 @@
 /** Applies faults to a watch that is open. */
 import type { Clock } from '../../../base/ports/clock';
 import type { TrackedWatch } from '../observation/tracked-watch';
-import type { Fault } from './fault';
-import type { Rule } from './rule';
+import type { Fault, Rule } from './fault';
 
 /** Draws each `watch-*` rule of a matching fault once for this watch. */
 export function disturbWatch(fault: Fault, watch: TrackedWatch, clock: Clock): void {

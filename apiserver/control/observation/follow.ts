@@ -2,6 +2,7 @@
  * The route behind `waitFor`: a list and watch that no fault can hit. The server also keeps the
  * timeout, because the client may be running under fake timers.
  */
+import { WAIT_TIMEOUT_MS } from '../../../base/faults/installed-fault';
 import { whenAborted } from '../../../base/async/abortable';
 import { childSignal } from '../../../base/async/child-signal';
 import { delay } from '../../../base/ports/clock';
@@ -11,7 +12,6 @@ import { objectsAt, textAt } from '../../machinery/fields';
 import type { Json, KubernetesObject } from '../../machinery/object';
 import { badRequest, isApiError } from '../../machinery/status';
 import type { ControlDependencies } from '../dependencies';
-import { WAIT_TIMEOUT_MS } from '../faults/routes';
 import type { Finding } from '../finding-contract';
 import type { WorkloadFindings } from '../findings';
 import { integerQuery, requiredQuery } from '../query';
