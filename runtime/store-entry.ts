@@ -51,9 +51,21 @@ export type {
   ValueSchema,
   ValuesOptions,
 } from '../store/client';
+export type {
+  HeldStoreRequest,
+  StoreFault,
+  StoreFaults,
+  StoreFaultSpec,
+  StoreFaultStatus,
+  StoreMatch,
+  StoreOperation,
+  StoreRequest,
+  StoreRequestFilter,
+} from '../store/faults/contract';
 export type { WebLockInfo, WebLockMode, WebLockSnapshot } from '../store/lock';
 export type { EndpointStatus, KvClient } from '../store/wire';
 export type { ConnectStoreOptions } from './library/store/connect-store';
+export type { MemoryStore } from './library/store/memory-store';
 export type { OpenStoreOptions } from './library/store/open-options';
 export { openStore } from './library/store/open-store';
 export type { OpenedStore } from './library/store/opened-store';

@@ -7,6 +7,8 @@ import {
   type CertificateRule,
   type Identified,
   type ServedStore,
+  type Tap,
+  type Taps,
 } from '../wire';
 import type { Call } from './grpc';
 import { JwtTokens } from './jwt-tokens';
@@ -16,7 +18,7 @@ import { Tokens, type TokenProvider } from './tokens';
 const BEARER = 'Bearer ';
 
 /** The credentials of a call. */
-type Calling = Pick<Call<never>, 'metadata' | 'certificate' | 'trace'>;
+type Calling = Pick<Call<never>, 'metadata' | 'certificate' | 'trace' | 'signal'>;
 
 /** Identifies the caller of each call. */
 export class Access {
@@ -24,25 +26,46 @@ export class Access {
   readonly #unnamed: ServedStore;
   readonly #store: ServedStore;
   readonly #holderOf: CertificateRule;
+  readonly #taps: Taps | undefined;
 
   constructor(member: ServedMember) {
     const { store, jwt, holderOf = BY_COMMON_NAME } = member;
     this.#store = store;
     this.#holderOf = holderOf;
+    this.#taps = member.taps;
     this.tokens = jwt ? new JwtTokens(member, jwt) : new Tokens(member);
     this.#unnamed = store.as(ANONYMOUS);
   }
 
   /** The store, restricted to the permissions of this call's user. */
-  storeOf({ metadata, certificate, trace }: Calling): UserStore {
+  storeOf(call: Calling): UserStore {
+    const store = this.untappedStoreOf(call);
+    return this.tapOf(call)?.around(store) ?? store;
+  }
+
+  /** What lets faults reach this call, if they are enabled. */
+  tapOf(call: Calling): Tap | undefined {
+    return this.#taps?.({
+      user: () => {
+        const token = tokenOf(call);
+        const caller = token && this.tokens.identify(this.#store.auth(), token);
+        return typeof caller === 'object' ? caller.user : undefined;
+      },
+      certificate: call.certificate,
+      isGone: () => call.signal.aborted,
+    });
+  }
+
+  /** Like {@link storeOf}, for a caller that shows the request to {@link tapOf} itself. */
+  untappedStoreOf(call: Calling): UserStore {
+    const { certificate, trace } = call;
     const unnamed = this.#unnamed;
-    const header = textOf(metadata['token']) ?? textOf(metadata['authorization']);
-    if (header === undefined) {
+    const token = tokenOf(call);
+    if (token === undefined) {
       const identify = (auth: AuthTable): Identified =>
         byCertificate(certificate && this.#holderOf(certificate), auth);
       return new UserStore(this.#store, { unnamed, identify });
     }
-    const token = header.startsWith(BEARER) ? header.slice(BEARER.length) : header;
     return new UserStore(this.#store, {
       unnamed,
       identify: (auth) => {
@@ -54,6 +77,11 @@ export class Access {
       verify: () => this.tokens.verify?.(token),
     });
   }
+}
+
+function tokenOf({ metadata }: Calling): string | undefined {
+  const header = textOf(metadata['token']) ?? textOf(metadata['authorization']);
+  return header?.startsWith(BEARER) === true ? header.slice(BEARER.length) : header;
 }
 
 function textOf(header: string | readonly string[] | undefined): string | undefined {

@@ -14,6 +14,7 @@ import type {
   MemberKeys,
   ServedStore,
   SnapshotReading,
+  Taps,
 } from '../wire';
 import type { MeterCall } from './grpc';
 import type { Of, ResponseHeader } from './proto';
@@ -71,6 +72,8 @@ export interface ServedMember {
   readonly pages: WebPages;
   readonly meterCall?: MeterCall | undefined;
   readonly load?: TraceSink | undefined;
+  /** Absent unless faults are enabled. */
+  readonly taps?: Taps | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly credentials: Credentials;

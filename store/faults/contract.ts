@@ -1,5 +1,8 @@
 /** Faults of the store's requests, and findings about its clients, as users see them. */
 
+import type { FaultHandle, FaultReport, FaultsHandle, Releasable } from '../../base/faults/handle';
+import type { Duration, FaultSchedule } from '../../base/faults/schedule';
+
 type OneOrMore<T> = T | readonly T[];
 
 /** What a request does. A transaction is a `txn` only if none of the first four describes it. */
@@ -8,12 +11,82 @@ export type StoreOperation =
 
 /** All given fields must match. A list matches if any of its values does. */
 export interface StoreMatch {
-  /** `write` is any request that may change a key, and `read` any other request for keys. */
+  /** `write` is a put, a delete, or a transaction that has one. `read` is any other of the five. */
   readonly operation?: OneOrMore<StoreOperation | 'read' | 'write'>;
   /** The request names a key that starts with this, or a range that can hold such a key. */
   readonly prefix?: OneOrMore<string>;
   /** A link's name, a user, or a certificate's common name. Exact, or a prefix followed by `*`. */
   readonly client?: OneOrMore<string>;
+}
+
+/** The codes with which an `error` fault can fail a request. */
+export const INJECTED_CODES = [
+  'STORE_OVERLOADED',
+  'STORE_STOPPED',
+  'STORE_NO_SPACE',
+  'STORE_CORRUPT',
+  'RAFT_NO_LEADER',
+  'RAFT_LEADER_CHANGED',
+] as const;
+
+/** What becomes of a request that a fault has kept waiting. */
+export interface LateRequest {
+  /** Drops it if its client has timed out or gone meanwhile. By default it still runs. */
+  readonly dropAbandoned?: boolean;
+}
+
+/** A fault to inject into the store's requests. */
+export type StoreFaultSpec = FaultSchedule & { readonly match?: StoreMatch } & (
+    | ({ readonly action: 'hold' } & LateRequest)
+    | ({ readonly action: 'delay' } & Duration & LateRequest)
+    | { readonly action: 'error'; readonly code?: (typeof INJECTED_CODES)[number] }
+    | { readonly action: 'timeout' | 'commit-then-timeout' | 'commit-then-hold' }
+    | ({ readonly action: 'watch-close' | 'watch-expire' | 'watch-silence' } & Partial<Duration>)
+    | { readonly action: 'compact' | 'expire-lease' }
+  );
+
+/** Who asks the store for what. */
+export interface StoreRequestSubject {
+  readonly client: string;
+  readonly operation: StoreOperation;
+  /** The first key that it writes, or else names, or the start of its range. Empty for a lease. */
+  readonly key: string;
+}
+
+/** A request that waits to be released. */
+export interface HeldStoreRequest extends StoreRequestSubject {
+  /** Unique within its fault. */
+  readonly id: number;
+}
+
+/** A fault of the store, with its counts. */
+export type StoreFaultStatus = FaultReport<StoreFaultSpec, HeldStoreRequest>;
+
+/** An installed fault of the store. */
+export type StoreFault = FaultHandle<StoreFaultStatus, HeldStoreRequest & Releasable>;
+
+/** The faults of one store. */
+export type StoreFaults = FaultsHandle<StoreFaultSpec, StoreFaultStatus, StoreFault>;
+
+/** An entry of the store's request log. It has no value. */
+export interface StoreRequest extends StoreRequestSubject {
+  /** When it arrived, in milliseconds since 1970. */
+  readonly timeMs: number;
+  /**
+   * `ok`, `compare-failed`, the code of the error that its client or its watch got, `pending`, or
+   * `unknown` if its member has ended.
+   */
+  readonly outcome: string;
+  /** The revision at which the store served it, even if a fault then lost the response. */
+  readonly revision: number | undefined;
+  /** The ids of the faults that fired on it. */
+  readonly faults: readonly string[];
+}
+
+/** Selects entries of the store's request log. */
+export interface StoreRequestFilter extends StoreMatch {
+  /** Whether a fault fired on it. */
+  readonly faulted?: boolean;
 }
 
 /** The kinds of mistakes that are found in the requests of the store's clients. */

@@ -7,6 +7,7 @@ export {
 } from './access/identity';
 export { MEMBER_LOGIN, MemberKeys } from './access/member-keys';
 export { Passwords } from './access/passwords';
+export type { Tap, TapClient, TappedWatch, Taps } from './access/tap';
 export { UserStore } from './access/user-store';
 export { withLogin } from './client/with-login';
 export {

@@ -7,19 +7,18 @@ import { checkFields } from '../../../base/arguments/check-fields';
 import { randomHexId } from '../../../base/encoding/hex-id';
 import { ElapsedClock } from '../../../base/node/elapsed-clock';
 import { libraryLogger } from '../../../base/node/log/library-logger';
-import { dialPort } from '../../../base/node/network/port-link';
 import { RealClock } from '../../../base/node/real-clock';
 import { nullLogger } from '../../../base/ports/logger';
-import type { Network } from '../../../base/ports/network';
 import { SeededRandom } from '../../../base/ports/random';
 import { MemoryEngine } from '../../../store/engine';
 import { openLocalStore } from '../../../store/replica';
-import { createKvClient, KvServer } from '../../../store/wire';
+import { KvServer } from '../../../store/wire';
+import { MemoryClients } from './memory-clients';
+import { MemoryStore } from './memory-store';
 import { COMMON_RULES, historyKeptMsOf, type CommonOptions } from './open-options';
-import { OpenedStore } from './opened-store';
 
 /** Opens an empty store. */
-export async function openInMemory(options: CommonOptions): Promise<OpenedStore> {
+export async function openInMemory(options: CommonOptions): Promise<MemoryStore> {
   checkFields('openStore', options, COMMON_RULES);
   const { requestTimeoutMs } = options;
   const clock = new RealClock();
@@ -41,16 +40,15 @@ export async function openInMemory(options: CommonOptions): Promise<OpenedStore>
   const { clusterId, memberId } = await local.kv.status();
   const health = { hasLeader: () => true, onChange: () => () => undefined };
   const server = new KvServer({ store: local.kv, clusterId, memberId, health, logger: nullLogger });
-  const network: Network = {
-    dial: (_address, _protocol, handler) => dialPort((link) => server.accept(link), handler),
-    listen: () => Promise.reject(new Error('A client does not listen')),
-  };
-  const kv = createKvClient({ network, clock, random, endpoints: ['memory'], requestTimeoutMs });
+  const logger = libraryLogger('keelson/store', clock);
+  const parts = { store: local.kv, server, clock, random, logger, requestTimeoutMs };
+  const clients = new MemoryClients(parts);
+  const { kv, network } = clients;
   const stop = (): Promise<void> => {
+    clients.close();
     server.close();
     return local.close();
   };
-  const logger = libraryLogger('keelson/store', clock);
-  const address = 'memory';
-  return new OpenedStore({ clock, kv, network, address, cluster: kv, logger, failed, stop });
+  const running = { clock, kv, network, address: 'memory', cluster: kv, logger, failed, stop };
+  return new MemoryStore(running, clients);
 }

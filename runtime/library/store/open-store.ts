@@ -7,7 +7,13 @@ import type * as Compiled from '../../../base/node/compiled-code';
 import type * as Launcher from './member/launch-member';
 import type * as Durable from './open-durable';
 import type * as InMemory from './open-in-memory';
-import { COMMON_RULES, type DurableOptions, type OpenStoreOptions } from './open-options';
+import type { MemoryStore } from './memory-store';
+import {
+  COMMON_RULES,
+  type CommonOptions,
+  type DurableOptions,
+  type OpenStoreOptions,
+} from './open-options';
 import type { OpenedStore } from './opened-store';
 
 const OWN_FILE = join('runtime', 'library', 'store', 'open-store.js');
@@ -19,6 +25,11 @@ let durable: typeof Durable | undefined;
  * `shared` with other processes, or replicated among `members`. It does not wait for a quorum;
  * `ready` does. Close it when done, or declare it with `await using`.
  */
+export function openStore(options: DurableOptions): Promise<OpenedStore>;
+export function openStore(
+  options?: CommonOptions & { readonly directory?: never },
+): Promise<MemoryStore>;
+export function openStore(options?: OpenStoreOptions): Promise<OpenedStore>;
 export async function openStore(options: OpenStoreOptions = {}): Promise<OpenedStore> {
   // Even an undefined `directory`, as from a variable that is not set, must not mean memory.
   const hasNoDirectory = isOptions(options) && !('directory' in options);

@@ -2,6 +2,7 @@
 import { assertNever } from '../../../base/assert';
 import { pairBytes } from '../../answer-size';
 import type { KeyValue, Operation, OperationResult, Revision, Txn, TxnResult } from '../../kv';
+import type { Tap } from '../../wire';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
 import { HotRanges } from './hot-ranges';
@@ -12,6 +13,7 @@ import {
   toPut,
   toRangeOperation,
   toValidTxn,
+  type RangeOperation,
 } from './kv-requests';
 import {
   inParts,
@@ -27,6 +29,7 @@ import {
   readPages,
   readRange,
   rejectLargeAnswer,
+  type RangeAnswer,
   type RangeSource,
 } from './range-reading';
 import { ReadSlots } from './read-slots';
@@ -55,7 +58,7 @@ export function kvCalls(member: ServedMember, access: Access): readonly Implemen
       // The cheapest linearizable read. `currentRevision` would not fail under a CORRUPT alarm.
       return member.store.get(ANY_KEY);
     };
-    return { store: access.storeOf(call), catchUp, memory: call.memory, slots, call };
+    return { store: access.untappedStoreOf(call), catchUp, memory: call.memory, slots, call };
   };
   const run = <T>(
     call: Call<never>,
@@ -72,17 +75,21 @@ export function kvCalls(member: ServedMember, access: Access): readonly Implemen
     }, rejectLargeAnswer);
   };
   return [
-    onUnary(KV.range, (request, call) =>
-      hotRanges
-        .read(sourceOf(call, request), toRangeOperation(request), request.serializable)
-        .then(({ revision, keyValues: kvs, more, count, encoded }) => {
-          const response = { header: headerOf(member, revision), kvs, more, count };
-          return encoded === undefined ? response : withEncodedPairs(response, encoded.pairs);
-        }),
-    ),
-    onServerStream(KV.rangeStream, (request, call) =>
-      streamRange(member, sourceOf(call, request), request),
-    ),
+    onUnary(KV.range, (request, call) => {
+      const operation = toRangeOperation(request);
+      const read = (): Promise<RangeAnswer> =>
+        hotRanges.read(sourceOf(call, request), operation, request.serializable);
+      const found = access.tapOf(call)?.read(operation, read) ?? read();
+      return found.then(({ revision, keyValues: kvs, more, count, encoded }) => {
+        const response = { header: headerOf(member, revision), kvs, more, count };
+        return encoded === undefined ? response : withEncodedPairs(response, encoded.pairs);
+      });
+    }),
+    onServerStream(KV.rangeStream, (request, call) => {
+      const parts = streamRange(member, sourceOf(call, request), request);
+      const tap = access.tapOf(call);
+      return tap === undefined ? parts : tappedStream(tap, toRangeOperation(request), parts);
+    }),
     onUnary(KV.put, (request, call) =>
       run(call, txnOf(toPut(request)), ({ revision, results }) => {
         const { previous } = results[0] as Answer<'put'>;
@@ -149,6 +156,21 @@ async function* streamRange(
   }
   const { revision, count } = first ?? { revision: undefined, count: 0 };
   yield { rangeResponse: { header: headerOf(member, revision), kvs, more, count } };
+}
+
+/** The response that faults see is the stream's first part, which fixes its revision. */
+async function* tappedStream(
+  tap: Tap,
+  operation: RangeOperation,
+  parts: AsyncGenerator<RangePart>,
+): AsyncGenerator<RangePart> {
+  try {
+    const { first } = await tap.read(operation, async () => ({ first: await parts.next() }));
+    if (first.done !== true) yield first.value;
+    yield* parts;
+  } finally {
+    await parts.return(undefined);
+  }
 }
 
 function toRange({ keyValues, more, count }: Omit<Answer<'range'>, 'kind'>): {

@@ -8,7 +8,7 @@ import { pairBytes } from '../../answer-size';
 import type { AuthRefusal } from '../../auth';
 import type { StoreError } from '../../errors';
 import type { KeyRange, Revision, WatchBatch, WatchEvent } from '../../kv';
-import type { WatchHandle, WatchSink } from '../../wire';
+import type { WatchHandle, WatchSink, WatchSource } from '../../wire';
 import type { Call } from '../grpc';
 import type { ProgressingWatch } from './progress-rounds';
 import {
@@ -62,11 +62,11 @@ export class StreamWatch implements WatchSink, ProgressingWatch {
   }
 
   /** Opens the watch. The store may offer batches before this returns. */
-  open(range: KeyRange): void {
-    const { member, call, request, startRevision } = this.#options;
+  open(range: KeyRange, source: Pick<WatchSource, 'openWatch'> = this.#options.member.store): void {
+    const { call, request, startRevision } = this.#options;
     this.#trace = call.trace?.next(range);
     this.#trace?.openWatch();
-    this.#handle = member.store.openWatch(range, startRevision, this, {
+    this.#handle = source.openWatch(range, startRevision, this, {
       noPuts: request.filters.includes(WATCH_FILTERS.NOPUT),
       noDeletes: request.filters.includes(WATCH_FILTERS.NODELETE),
       noPrevious: !request.prevKv,

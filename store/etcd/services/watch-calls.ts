@@ -9,7 +9,7 @@ import { ProgressRounds } from './progress-rounds';
 import { Watch, type Of, type WatchCreateRequest } from '../proto';
 import { refusal, shownByGo, toGrpcError } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';
-import type { UserStore } from '../../wire';
+import type { Tap, TappedWatch, UserStore } from '../../wire';
 import { StreamWatch, type WatchResponse } from './stream-watch';
 
 type WatchRequest = Of<typeof Watch.watch.request>;
@@ -22,23 +22,25 @@ const FIRST_KEY = Uint8Array.of(0);
 
 /** Implements the `Watch` service on a member's store. */
 export function watchCalls(member: ServedMember, access: Access): readonly Implementation[] {
-  return [onDuplex(Watch.watch, (call) => new WatchStream(member, call, access.storeOf(call)))];
+  return [onDuplex(Watch.watch, (call) => new WatchStream(member, call, access))];
 }
 
 class WatchStream implements Receiver<WatchRequest> {
   readonly #member: ServedMember;
   readonly #call: Call<WatchResponse>;
   readonly #store: UserStore;
+  readonly #tap: Tap | undefined;
   readonly #watches = new Map<string, StreamWatch>();
   readonly #blocked = new Set<StreamWatch>();
   readonly #progress: ProgressRounds;
   #nextId = 0;
   #isOver = false;
 
-  constructor(member: ServedMember, call: Call<WatchResponse>, store: UserStore) {
+  constructor(member: ServedMember, call: Call<WatchResponse>, access: Access) {
     this.#member = member;
     this.#call = call;
-    this.#store = store;
+    this.#store = access.untappedStoreOf(call);
+    this.#tap = access.tapOf(call);
     this.#progress = new ProgressRounds({
       currentRevision: () => member.store.currentRevision(),
       watches: () => this.#watches.values(),
@@ -76,14 +78,9 @@ class WatchStream implements Receiver<WatchRequest> {
   /** Creates the watch at once if it is permitted. Otherwise catches up and checks again. */
   #admit(request: Of<typeof WatchCreateRequest>): Promise<void> | undefined {
     const range = rangeOf(request);
-    if (this.#store.mayRead(range)) {
-      this.#create(request, range);
-      return undefined;
-    }
+    if (this.#store.mayRead(range)) return this.#start(request, range);
     return this.#store.requireReading(range).then(
-      () => {
-        if (!this.#isOver) this.#create(request, range);
-      },
+      () => (this.#isOver ? undefined : this.#start(request, range)),
       (error: unknown) => this.#refuse(range, shownByGo(toGrpcError(error))),
     );
   }
@@ -99,12 +96,21 @@ class WatchStream implements Receiver<WatchRequest> {
     });
   }
 
-  #create(request: Of<typeof WatchCreateRequest>, range: KeyRange): void {
+  /** While a fault holds a watch, the stream's later requests wait: their responses are in order. */
+  #start(request: Of<typeof WatchCreateRequest>, range: KeyRange): Promise<void> | undefined {
     const cancelReason = this.#problemOf(request, range);
-    if (cancelReason !== undefined) {
-      this.#refuse(range, cancelReason);
-      return;
+    if (cancelReason !== undefined) this.#refuse(range, cancelReason);
+    else if (this.#tap === undefined) this.#create(request, range);
+    else {
+      const tapped = this.#tap.watch(range, request.startRevision, (why) => this.#call.end(why));
+      return tapped.admitted.then(() =>
+        this.#isOver ? tapped.close() : this.#create(request, range, tapped),
+      );
     }
+    return undefined;
+  }
+
+  #create(request: Of<typeof WatchCreateRequest>, range: KeyRange, tapped?: TappedWatch): void {
     const watchId = request.watchId === NO_ID ? this.#freeId() : request.watchId;
     const next = (this.#member.store.localRevision() + 1) as Revision;
     const watch = new StreamWatch({
@@ -125,7 +131,7 @@ class WatchStream implements Receiver<WatchRequest> {
     this.#watches.set(watchId, watch);
     // Written first: the store may offer while the watch is being opened.
     this.#call.send({ header: headerOf(this.#member), watchId, created: true });
-    watch.open(range);
+    watch.open(range, tapped);
     if (this.#watches.has(watchId)) this.#progress.joined(watch);
   }
 

@@ -293,10 +293,14 @@ export class UserStore {
   }
 
   /** Fails once the read permission or the login has ended. */
-  async *watch(range: KeyRange, options: WatchOptions): AsyncIterable<WatchBatch> {
+  async *watch(
+    range: KeyRange,
+    options: WatchOptions,
+    source: Pick<ServedStore, 'watch'> = this.#store,
+  ): AsyncIterable<WatchBatch> {
     await this.requireReading(range);
     const check = this.lastingReader(range);
-    for await (const batch of this.#store.watch(range, options)) {
+    for await (const batch of source.watch(range, options)) {
       const refused = check();
       if (refused !== undefined) throw this.#error(refused);
       yield batch;

@@ -198,7 +198,7 @@ export class ClientRequests {
     // A rejection for overload overtakes earlier writes, and must not make room for more.
     if (error.code === 'STORE_OVERLOADED' && pending.ticket) this.#admission.backOff();
     else if (!isRetried) this.#served(pending);
-    if (isReplicaUnusable(error.code)) this.#host.leave(connection, whyLeft(connection, error));
+    if (isReplicaUnusable(error)) this.#host.leave(connection, whyLeft(connection, error));
     if (isRetried && !isExpired) this.#retryLater();
     this.#host.settle(connection);
     return true;

@@ -57,10 +57,15 @@ const DETOUR_AFTER_MS = 500;
 /** The most that the wire's field holds. */
 const TIMEOUT_MS_MAX = 2 ** 32 - 1;
 
-/** Whether a replica that fails with `code` should be left. */
-export function isReplicaUnusable(code: StoreErrorCode): boolean {
+/** Whether a replica that fails with `error` should be left. */
+export function isReplicaUnusable(error: StoreError): boolean {
   // One that is far behind the others knows of a leader, and serves nothing in time.
-  return NOT_SERVED.has(code) || code === 'STORE_TIMEOUT';
+  return (NOT_SERVED.has(error.code) || error.code === 'STORE_TIMEOUT') && !isInjected(error);
+}
+
+/** A fault's error stands for a request whose every attempt has failed, so the caller gets it. */
+function isInjected({ details }: StoreError): boolean {
+  return 'fault' in details;
 }
 
 /** How a request began. */
@@ -187,6 +192,7 @@ export class PendingRequest {
     this.lastError = error;
     const isUndecided = UNDECIDED.has(error.code) || error.details['reason'] === 'resultDropped';
     this.abandon(isUndecided);
+    if (isInjected(error)) return false;
     if (NOT_SERVED.has(error.code)) return true;
     if (isUndecided) return this.isRepeatable;
     if (error.code === 'STORE_OVERLOADED') return this.#isInDoubt;

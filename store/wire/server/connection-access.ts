@@ -94,6 +94,11 @@ export class ConnectionAccess {
     return this.#holder === 'trusted' && this.#login === undefined ? undefined : this.#user;
   }
 
+  /** The user that has sent a password. */
+  get loginName(): string | undefined {
+    return this.#login && this.#name;
+  }
+
   /** Takes the first message of a connection. A password counts for more than a certificate. */
   logIn(login: Login): void {
     this.#peer.logIn(login);

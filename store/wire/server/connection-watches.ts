@@ -6,7 +6,7 @@ import type { WatchBody } from './request-body';
 import type { ServerContext } from './server-context';
 import { ServerWatch, type WatchOutlet } from './server-watch';
 import { WatchGuard } from './watch-guard';
-import type { WatchHandle, WatchSink } from './watch-source';
+import type { WatchHandle, WatchSink, WatchSource } from './watch-source';
 import { expectStoreError, toWireFailure } from '../wire-failure';
 
 interface Outlet extends WatchOutlet {
@@ -24,6 +24,10 @@ export class ConnectionWatches {
     this.#context = context;
   }
 
+  get size(): number {
+    return this.#watches.size;
+  }
+
   open(id: number, body: WatchBody): void {
     const { range, startRevision, filter, fragments } = body;
     const trace = this.#context.load?.begin(body);
@@ -34,7 +38,7 @@ export class ConnectionWatches {
       this.#outlet.write(id, { kind: 'watchEnded', failure });
       return;
     }
-    const { store, access, gate } = this.#context;
+    const { store, access, gate, tap } = this.#context;
     const refusal = access.postponement(body);
     if (refusal !== undefined) {
       const failure = toWireFailure(storeError('STORE_STOPPED', refusal.message));
@@ -45,22 +49,30 @@ export class ConnectionWatches {
       });
       return;
     }
-    const start = (startRevision === 0 ? store.localRevision() + 1 : startRevision) as Revision;
+    const firstRevision = (): Revision =>
+      (startRevision === 0 ? store.localRevision() + 1 : startRevision) as Revision;
     const watch = new ServerWatch(id, this.#outlet, { fragments, trace });
     // A watch whose id is used again could never be closed.
     this.#watches.get(id)?.close();
     this.#watches.set(id, watch);
-    const open = (sink: WatchSink): WatchHandle => {
+    const begin = (sink: WatchSink, source: Pick<WatchSource, 'openWatch'>): WatchHandle => {
+      const start = tap === undefined ? guarded.startRevision : firstRevision();
       trace?.openWatch();
       // Written first: the store may offer while the watch is being opened.
       this.#outlet.write(id, { kind: 'watchStarted', startRevision: start });
-      return store.openWatch(range, start, sink, filter);
+      return source.openWatch(range, start, sink, filter);
     };
     const onUndecided = ({ message }: StoreError): void => {
       this.#outlet.sayGoodbye();
       watch.end(storeError('STORE_STOPPED', message));
     };
-    const guarded = { range, startRevision: start, sink: watch, open, onUndecided };
+    const open = (sink: WatchSink): WatchHandle => {
+      if (tap === undefined) return begin(sink, store);
+      const tapped = tap.watch(range, startRevision, onUndecided);
+      void tapped.admitted.then((isWanted) => isWanted && begin(sink, tapped));
+      return tapped;
+    };
+    const guarded = { range, startRevision: firstRevision(), sink: watch, open, onUndecided };
     watch.attach(access.user === undefined ? open(watch) : new WatchGuard(access.user, guarded));
   }
 

@@ -8,6 +8,7 @@ import { ClientMemory } from '../../client-memory';
 import type { LogMarks } from '../../founding';
 import type { LoadMonitor } from '../../load/load-monitor';
 import { Passwords } from '../access/passwords';
+import type { Taps } from '../access/tap';
 import { PROTOCOL_VERSION, type LeaderView, type ServerBody } from '../messages';
 import { ConnectionAccess, type Authentication } from './connection-access';
 import { ConnectionLoad } from './connection-load';
@@ -52,6 +53,8 @@ export interface KvServerOptions {
   readonly memory?: ClientMemory;
   /** Absent for a store that no other process can reach. */
   readonly load?: LoadMonitor;
+  /** Absent unless faults are enabled. */
+  readonly taps?: Taps | undefined;
 }
 
 /** The server side of the native protocol. */
@@ -95,7 +98,11 @@ export class KvServer {
   }
 
   /** Takes over an accepted link; undefined while the server stops. */
-  accept(link: Link, origin: LinkOrigin = ANY_ORIGIN): LinkHandler | undefined {
+  accept(
+    link: Link,
+    origin: LinkOrigin = ANY_ORIGIN,
+    taps = this.#options.taps,
+  ): LinkHandler | undefined {
     if (this.#isStopping) return undefined;
     const { store, logger, load, gate } = this.#options;
     const access = new ConnectionAccess(store, origin, this.#authentication, gate);
@@ -122,8 +129,19 @@ export class KvServer {
       onIncompatible: ({ remoteAddress }, reason) =>
         logger.warn('rejected a client of another release', { remoteAddress, reason }),
     });
+    if (taps !== undefined) connection.tap(taps);
     this.#connections.add(connection);
     return connection;
+  }
+
+  /**
+   * Lets faults reach the open connections. A client with watches is told to connect again, and so
+   * to open them again. Returns whether there was one.
+   */
+  tapConnections(taps: Taps): boolean {
+    const watching = [...this.#connections].filter((connection) => connection.tap(taps));
+    for (const connection of watching) connection.sayGoodbye();
+    return watching.length > 0;
   }
 
   /**

@@ -10,6 +10,7 @@ import type { Revision } from '../../kv';
 import type { RequestTrace } from '../../load/request-trace';
 import type { MemberList } from '../../membership';
 import type { WriteAttempt } from '../../write-id';
+import type { Taps } from '../access/tap';
 import { readClientFrame } from '../codec/client-codec';
 import { BACKLOG_BYTES_MAX, WIRE_LIMITS } from '../flow-control';
 import { FrameCork } from '../frame-cork';
@@ -121,6 +122,18 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     this.#steer();
     this.#isTurnOfWatches = true;
     if (!this.isCongested()) this.#watches.unblock();
+  }
+
+  /** Lets faults reach its requests. Returns whether it has watches, which they cannot reach. */
+  tap(taps: Taps): boolean {
+    const { commonName, peerNames: dnsNames, program } = this.#link;
+    this.#context.tap = taps({
+      user: () => this.#context.access.loginName,
+      certificate: { commonName, dnsNames },
+      program,
+      isGone: () => this.#isClosed,
+    });
+    return this.#watches.size > 0;
   }
 
   /** Sends the current member list. */
@@ -271,8 +284,8 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
     attempt: WriteAttempt,
     trace?: RequestTrace,
   ): Promise<ServerBody> {
-    const { store: member, access, load, origin } = this.#context;
-    const store = access.storeFor(body);
+    const { store: member, access, load, origin, tap } = this.#context;
+    const store = tap?.around(access.storeFor(body)) ?? access.storeFor(body);
     switch (body.kind) {
       case 'get':
       case 'count':

@@ -1,6 +1,7 @@
 /** What a connection needs of its server. */
 import type { Link } from '../../../base/ports/network';
 import type { ClientMemory } from '../../client-memory';
+import type { Tap } from '../access/tap';
 import type { ServerBody } from '../messages';
 import type { ConnectionAccess } from './connection-access';
 import type { ConnectionLoad } from './connection-load';
@@ -16,6 +17,8 @@ export interface ServerContext {
   readonly memory: ClientMemory;
   readonly origin: LinkOrigin;
   readonly load?: ConnectionLoad | undefined;
+  /** Set if faults may reach this client. */
+  tap?: Tap | undefined;
   /** The first message of each connection. */
   hello(): ServerBody;
   isStopping(): boolean;
