@@ -203,10 +203,12 @@ export function checkProcessOptions(
   historyOf(options);
   const { tokenFile, encryptionProviderConfig, auditPolicyFile, auditLogPath } = options;
   const file = tokenFile ?? encryptionProviderConfig ?? auditPolicyFile ?? auditLogPath;
+  // Faults need no check, and a store without API servers has them too.
+  const features = { ...options, enableFaults: false };
   if (
     file === undefined &&
     !usesExternalAuth(options) &&
-    argumentsOf({ ...FEATURE_SETTINGS, ...WORKLOAD_SETTINGS }, options).length === 0
+    argumentsOf({ ...FEATURE_SETTINGS, ...WORKLOAD_SETTINGS }, features).length === 0
   )
     return;
   // Loaded only when needed: the checks bring in most of the API server.

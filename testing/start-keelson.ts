@@ -10,6 +10,7 @@ import {
 import { ApiClients } from './client/api-access';
 import type { TempFolder } from './client/temp-folder';
 import { startWatchdog } from './command/watchdog';
+import { clockOf } from './control/clock';
 import { controlApi } from './control/control-api';
 import type { Keelson, WebhookServing } from './keelson';
 import { checkUser, encodeOptions, type KeelsonOptions, type WebhookOptions } from './options';
@@ -84,6 +85,10 @@ function handleOf({ thread, id, log }: Slot, info: ServerInfo): Keelson {
   return {
     ...clients.add('keelson-admin', info.admin),
     ...controlApi(control, checkRunning, () => thread.call('ui', id)),
+    clock: clockOf((method) => {
+      checkRunning(method);
+      return control;
+    }),
     webhooks: withCertDir(info.webhooks, clients.folder),
     imageLevel: info.imageLevel,
     loadImage: async (source) => {

@@ -4,7 +4,7 @@ import type { Subject } from './subject';
 
 /** Starts three replicas and an API server. */
 export async function startKeelsonSubject(): Promise<Subject> {
-  const cluster = await startCluster({ replicas: 3 });
+  const cluster = await startCluster({ replicas: 3, enableFaults: false });
   return {
     name: 'keelson',
     url: cluster.url,

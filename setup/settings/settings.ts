@@ -77,11 +77,9 @@ export const FEATURE_SETTINGS = {
     help: "comma-separated controllers: '*' runs all, 'name' adds one, '-name' removes one (default: *)",
     also: ['kit'],
   },
-  /** An in-memory server always allows faults. `faults` of a cluster needs a single API server. */
   enableFaults: {
     kind: 'switch',
     help: 'allow `keelson fault`; for test clusters only',
-    also: ['cluster'],
   },
   enablePriorityAndFairness: {
     kind: 'boolean',

@@ -7,41 +7,49 @@ export const DATA_SETTINGS = {
     kind: 'bytes',
     help: 'storage quota per replica; above it, writes that add data are rejected (default: 2GiB)',
     min: 1024 ** 2,
+    also: ['cluster'],
   },
   compactionKeepRevisions: {
     kind: 'integer',
     help: 'revisions of history that compaction keeps (default: the last 5 minutes)',
+    also: ['cluster'],
   },
   autoCompactionMode: {
     kind: 'text',
     placeholder: '<mode>',
     help: 'whether --auto-compaction-retention is a time or a number of revisions (default: periodic)',
     choices: ['periodic', 'revision'],
+    also: ['cluster'],
   },
   autoCompactionRetention: {
     kind: 'text',
     placeholder: '<amount>',
     help: 'history that compaction keeps: hours, a time such as 30m, or revisions; 0 keeps all (default: 5m)',
+    also: ['cluster'],
   },
   undeleteRetention: {
     kind: 'interval',
     help: 'how long `keelson undelete` can still read what a compaction drops; 0 turns it off (default: 1h)',
     min: 0,
     max: 365 * 24 * 3_600_000,
+    also: ['cluster'],
   },
   retainedLogBytes: {
     kind: 'bytes',
     help: "disk space for the log that lagging members catch up from (default: twice the state's size)",
     min: 0,
+    also: ['cluster'],
   },
   /** Progress keeps idle watches within the retained history. */
   watchProgressNotifyInterval: {
     kind: 'interval',
     help: 'how often idle watches of the store get a progress notification (default: 5s)',
+    also: ['cluster'],
   },
   selfHeal: {
     kind: 'switch',
     help: 'let a replica that has lost its data replace itself, if the others have a quorum',
+    also: ['cluster'],
   },
 } as const satisfies Settings;
 
@@ -51,11 +59,13 @@ export const SLOW_SETTINGS = {
     kind: 'interval',
     help: 'log a store request that takes longer than this to read or apply (default: 100ms)',
     min: 1,
+    also: ['cluster'],
   },
   warningUnaryRequestDuration: {
     kind: 'interval',
     help: 'log a store request that takes longer than this in total (default: 300ms)',
     min: 1,
+    also: ['cluster'],
   },
 } as const satisfies Settings;
 

@@ -121,7 +121,9 @@ t.test('bad options are rejected, and leave no file', async (t) => {
   t.intercept(process, 'env', { value: { ...process.env, TMPDIR: folder } });
   await t.rejects(startCluster({ replicas: 2 as never }), /"replicas" must be 1 or 3/);
   await t.rejects(startCluster({ replica: 3 } as never), /unknown option "replica"/);
-  await t.rejects(startCluster({ apiservers: 2, enableFaults: true }), /single API server/);
+  await t.rejects(startCluster({ apiservers: 0, port: 0 }), /"port" requires an API server/);
+  await t.rejects(startCluster({ apiservers: 17 }), /from 0 to 16/);
+  await t.rejects(startCluster({ autoCompactionMode: 'revision' }), /requires --auto-compaction/);
   await t.rejects(startCluster({ controllers: ['nonsense'] }), /nonsense/);
   t.strictSame(readdirSync(folder), []);
 });

@@ -1,21 +1,24 @@
-/** The interface of a cluster that `startCluster` started. */
+/** The interfaces of a cluster that `startCluster` started. */
+import type { ObjectHistory, ObjectQuery } from '../../apiserver/control';
+import type { StoreClient } from '../../store/client';
 import type { ApiAccess } from '../client/api-access';
 import type { ControlApi } from '../control/control-api';
 import type { UserOptions } from '../options';
+import type { KeyHistory, KeyQuery } from './key-history';
+import type { ApiLink, Link, LinkOptions } from './links/link';
 
-/**
- * A replicated cluster of processes, accessed as its administrator. A member is a replica or an
- * API server. The handle's own calls use the first API server that is live.
- */
-export interface Cluster extends ApiAccess, ControlApi {
-  /** For `connectStore` and the `keelson` commands. Logs are in its `logs` folder. */
+/** A replicated store of processes. A member is a replica, or in a `Cluster` an API server too. */
+export interface StoreCluster {
+  /** For the `keelson` commands. Logs are in its `logs` folder. */
   readonly dataDir: string;
   /** `replica-1`, `replica-2`, … */
   readonly replicas: readonly string[];
-  /** `apiserver-1`, … */
-  readonly apiservers: readonly string[];
-  /** Issues a client certificate. The user has no permissions until RBAC grants some. */
-  addUser(user: UserOptions): Promise<ApiAccess>;
+  /** A client of the store with full access, which no link carries. `stop()` closes it. */
+  connect(): StoreClient;
+  /** Opens a way into the cluster for one client, which the test can cut, slow and reset. */
+  link(options?: LinkOptions): Promise<Link>;
+  /** Every retained version of a key of the store, oldest first. It needs a quorum. */
+  history(query: KeyQuery): Promise<KeyHistory>;
   /** Waits for a leader that has a quorum, for 30 s by default, and returns its name. */
   leader(options?: { readonly timeoutMs?: number }): Promise<string>;
   /** Sends SIGKILL and waits for the exit. The member stays down until `restart` or `heal`. */
@@ -31,9 +34,26 @@ export interface Cluster extends ApiAccess, ControlApi {
   resume(member: string): Promise<void>;
   /** Silently cuts these members off from all others. Partitions add up. */
   partition(members: string | readonly string[]): Promise<void>;
-  /** Undoes every kill, pause and partition, and waits for a leader and a ready API. */
+  /** Undoes the faults of all members and links, and waits for a leader and a ready API. */
   heal(): Promise<void>;
   /** Ends all processes, and removes a temporary data directory. Idempotent. */
   stop(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+/**
+ * A replicated cluster with the Kubernetes API, accessed as its administrator. The handle's own
+ * calls use the first API server that is live.
+ */
+export interface Cluster extends StoreCluster, ApiAccess, Omit<ControlApi, 'clock' | 'history'> {
+  /** `apiserver-1`, … */
+  readonly apiservers: readonly string[];
+  /** Issues a client certificate. The user has no permissions until RBAC grants some. */
+  addUser(user: UserOptions): Promise<ApiAccess>;
+  /** Opens a way to the store and the API for one client, which the test can cut, slow and reset. */
+  link(options?: LinkOptions): Promise<ApiLink>;
+  /** Every retained version of a key of the store, oldest first. It needs a quorum. */
+  history(query: KeyQuery): Promise<KeyHistory>;
+  /** Every retained revision of an object, oldest first, with field manager and diff. */
+  history(object: ObjectQuery): Promise<ObjectHistory>;
 }

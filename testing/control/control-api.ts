@@ -21,7 +21,7 @@ import {
   STRING,
   type Rule,
 } from '../../base/arguments/check-fields';
-import { clockOf, type ClusterTime } from './clock';
+import type { ClusterTime } from './clock';
 import { faultsOf, type Faults } from './faults';
 import { nodesOf, podsOf, type Nodes, type Pods } from './pod-rules';
 import { queryOf } from './query';
@@ -97,12 +97,12 @@ const MINIMAL_ROLES_RULES = {
   acrossResets: BOOLEAN,
 };
 
-/** Implements {@link ControlApi}. `checkRunning` throws if the server was stopped. */
+/** Implements what every server has. `checkRunning` throws if the server was stopped. */
 export function controlApi(
   client: ControlCalls,
   checkRunning: (method: string) => void,
   startUi: () => Promise<string>,
-): ControlApi {
+): Omit<ControlApi, 'clock'> {
   const clientFor = (method: string): ControlCalls => {
     checkRunning(method);
     return client;
@@ -113,7 +113,6 @@ export function controlApi(
     faults: faultsOf(clientFor),
     pods: podsOf(clientFor),
     nodes: nodesOf(clientFor),
-    clock: clockOf(clientFor),
     waitFor: waitForOn(clientFor),
     requests: async (filter) => items('requests', 'requests', queryOf('requests', filter)),
     watches: async (match) => items('watches', 'watches', queryOf('watches', match)),

@@ -7,7 +7,7 @@ import { RealClock, systemRandom } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import type { MemberStatus } from '../../store';
 import { createKvClient } from '../../store/wire';
-import type { Cluster, ClusterInfo } from '../../supervisor/cluster';
+import type { Cluster, ClusterHost, ClusterInfo } from '../../supervisor/cluster';
 import { apiServerNames, type ClusterOptions } from '../../setup/settings/cluster-options';
 import { prepareCluster } from '../../supervisor/start-cluster';
 import { openStoreAccess, type StoreAccess } from '../../setup/connect/store-access';
@@ -46,9 +46,11 @@ export class FaultyCluster {
   static async prepare(
     given: Omit<ClusterOptions, 'restart'>,
     guard: Guard,
+    host: Pick<ClusterHost, 'log' | 'profile'> = {},
   ): Promise<FaultyCluster> {
     const options = { ...given, restart: false };
     const cluster = await prepareCluster(options, {
+      ...host,
       nodeArgs: routedNodeArgs(),
       // A paused process cannot notice that its parent died.
       start: (spec, events) => guard.startChild(spec, events),

@@ -37,10 +37,13 @@ export class Links {
   readonly #connections = new Set<Connection>();
   readonly #imposed = new Set<Imposed>();
 
-  /** Opens a relay from `dialler` to the address of `listener`, and returns the port to dial. */
-  async open(dialler: string, listener: string, address: string): Promise<number> {
+  /**
+   * Opens a relay from `dialler` to the address of `listener`, and returns the port to dial. A
+   * function is asked for the address of each connection.
+   */
+  async open(dialler: string, listener: string, address: string | (() => string)): Promise<number> {
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (near) =>
-      this.#relay(dialler, listener, near, address),
+      this.#relay(dialler, listener, near, typeof address === 'string' ? address : address()),
     );
     containFaults(server);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -12,10 +12,13 @@ export interface Flow {
 /** Reading pauses while more than this many bytes wait for delivery. */
 const HELD_BYTES_MAX = 1024 * 1024;
 
+/** A slow line delivers this often, so that it does not seem silent. */
+const PIECES_PER_SECOND = 20;
+
 /** Data in transit: bytes, or the end of the connection. */
 interface Parcel {
   readonly content: Buffer | 'end' | 'reset';
-  readonly dueMs: number;
+  readonly takenMs: number;
 }
 
 /**
@@ -34,9 +37,10 @@ export class Relay {
   readonly #flow: () => Flow;
   #parcels: Parcel[] = [];
   #heldBytes = 0;
-  /** When the data in transit will have gone over a slow line. */
+  /** When the delivered data had gone over a slow line. */
   #lineFreeMs = 0;
   #timer: NodeJS.Timeout | undefined;
+  #wasHeld = false;
   #isForgetting = false;
 
   constructor(from: Socket, to: Socket, flow: () => Flow) {
@@ -50,19 +54,29 @@ export class Relay {
     to.on('drain', () => this.#readOn());
   }
 
-  /** Delivers the data that is due, and sets a timer for the rest. */
+  /** Delivers the data that is due under the present flow, and sets a timer for the rest. */
   flush(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    if (this.#flow().isHeld) return;
+    const { isHeld, delayMs, bytesPerSecond } = this.#flow();
     const nowMs = performance.now();
+    // What was held has its way still before it.
+    if (this.#wasHeld) this.#lineFreeMs = nowMs;
+    this.#wasHeld = isHeld;
+    if (isHeld) return;
+    const pieceBytes = Math.ceil(bytesPerSecond / PIECES_PER_SECOND);
     for (let parcel = this.#parcels[0]; parcel !== undefined; parcel = this.#parcels[0]) {
-      if (parcel.dueMs > nowMs) {
-        this.#timer = setTimeout(() => this.flush(), parcel.dueMs - nowMs);
+      const { content, takenMs } = parcel;
+      const bytes = typeof content === 'string' ? 0 : Math.min(content.length, pieceBytes);
+      const sentMs = Math.max(this.#lineFreeMs, takenMs) + (bytes / bytesPerSecond) * 1_000;
+      if (sentMs + delayMs > nowMs) {
+        this.#timer = setTimeout(() => this.flush(), sentMs + delayMs - nowMs);
         break;
       }
-      this.#parcels.shift();
-      this.#give(parcel.content);
+      this.#lineFreeMs = sentMs;
+      if (typeof content === 'string' || bytes === content.length) this.#parcels.shift();
+      else this.#parcels[0] = { content: content.subarray(bytes), takenMs };
+      this.#give(typeof content === 'string' ? content : content.subarray(0, bytes));
     }
     this.#readOn();
   }
@@ -77,13 +91,8 @@ export class Relay {
 
   #take(content: Parcel['content']): void {
     if (this.#isForgetting) return;
-    const { delayMs, bytesPerSecond } = this.#flow();
-    const nowMs = performance.now();
-    const bytes = typeof content === 'string' ? 0 : content.length;
-    this.#lineFreeMs = Math.max(this.#lineFreeMs, nowMs) + (bytes / bytesPerSecond) * 1_000;
-    const dueMs = Math.max(this.#lineFreeMs + delayMs, this.#parcels.at(-1)?.dueMs ?? 0);
-    this.#parcels.push({ content, dueMs });
-    this.#heldBytes += bytes;
+    this.#parcels.push({ content, takenMs: performance.now() });
+    this.#heldBytes += typeof content === 'string' ? 0 : content.length;
     if (this.#heldBytes > HELD_BYTES_MAX) this.#from.pause();
     if (this.#timer === undefined) this.flush();
   }

@@ -153,9 +153,10 @@ function separateHttp2(
   });
 }
 
-function awaitFirstBytes(
+/** Hands a plaintext connection on by the protocol of its first bytes, which stay unread. */
+export function awaitFirstBytes(
   socket: Socket,
-  web: WebHandler,
+  web: Pick<WebHandler, 'onHttp2' | 'onTls'>,
   serveHttp1: (socket: Socket) => void,
 ): void {
   const destroy = (): void => void socket.destroy();

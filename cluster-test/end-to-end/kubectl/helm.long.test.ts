@@ -114,7 +114,9 @@ t.test('a durable cluster carries on after a restart, and has no clock', async (
   await kubectl.ok(['rollout', 'status', 'deployment/web']);
   t.equal((await cluster.list({ resource: 'pods' })).length, 30);
   t.match(await cluster.list({ resource: 'nodes' }), [{ status: { capacity: { cpu: '2' } } }]);
-  await t.rejects(cluster.clock.advance('1m'), /a durable cluster never serves it/);
+  t.notOk('clock' in cluster);
+  const advance = await cluster.fetch('/keelson/v1/clock/advance', { method: 'POST', body: '{}' });
+  t.match(await advance.text(), /a durable cluster never serves it/);
 });
 
 const skip = !isLongRun && LONG_RUN_ONLY;

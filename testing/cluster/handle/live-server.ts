@@ -1,5 +1,5 @@
 /** Keeps the handle's own calls on an API server that the test has not taken down. */
-import type { CallOptions, ControlCalls, ControlClient } from '../../admin/api/client';
+import type { CallOptions, ControlCalls, ControlClient } from '../../../admin/api/client';
 
 /** An API server, and the client of its control routes. */
 interface Member {
