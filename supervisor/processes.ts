@@ -29,6 +29,8 @@ export interface ClusterContext {
   readonly profile?: ClusterHost['profile'];
   /** API servers that share the store. Default: those on this machine. */
   readonly apiserverCount?: number;
+  /** The supervisor runs the hub of the store's faults. */
+  readonly hasFaultHub?: boolean;
 }
 
 /** A replica. `hasStarted` is asked at each start: a member that ran once must find its data. */
@@ -42,6 +44,7 @@ export function replicaSpec(
   return processSpec(context, name, 'replica', () => [
     `--name=${name}`,
     ...(hasStarted() ? ['--existing'] : []),
+    ...(context.hasFaultHub === true ? ['--store-faults'] : []),
     ...(backupDir === undefined ? [] : [`--backup-dir=${resolve(backupDir)}`]),
     ...argumentsOf(REPLICA_NETWORK_SETTINGS, { profile: context.profile ?? 'up', ...network }),
     ...argumentsOf(DATA_SETTINGS, context.options),

@@ -5,7 +5,7 @@ import { auditWarning } from '../runtime/apiserver/audit-options';
 import { planBackups } from '../backup/schedule/backup-plan';
 import { dataPaths, makeDataDirectory } from '../setup/data-dir/data-directory';
 import type { Cluster, ClusterHost, RunningCluster } from './cluster';
-import type { ClusterOptions } from '../setup/settings/cluster-options';
+import { etcdOf, type ClusterOptions } from '../setup/settings/cluster-options';
 import { checkProcessOptions, takeDirectory } from './preparation';
 import { SupervisedCluster } from './supervised-cluster';
 
@@ -42,7 +42,8 @@ export async function prepareCluster(
   try {
     const planned = { ...options, backupDir: plan.schedule?.directory };
     const context = { options: planned, paths, directoryId: lock.held.id, nodeArgs, profile };
-    const cluster = new SupervisedCluster({ ...context, plan }, lock, host);
+    const hasFaultHub = options.enableFaults === true && etcdOf(options) === undefined;
+    const cluster = new SupervisedCluster({ ...context, plan, hasFaultHub }, lock, host);
     await cluster.prepare();
     // The owner's own `close` reports a failure.
     cluster.lost.catch(() => cluster.close()).catch(() => undefined);

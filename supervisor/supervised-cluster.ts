@@ -5,6 +5,7 @@ import type { DirectoryLock } from '../base/ports/disk';
 import type { BackupPlan } from '../backup/schedule/backup-plan';
 import type { RunningBackups } from '../backup/schedule/start-backups';
 import { startPlannedBackups } from '../backup/schedule/start-planned';
+import type * as Hub from '../runtime/store-faults/serve-hub';
 import {
   readClusterFile,
   requireClusterFile,
@@ -68,6 +69,7 @@ export class SupervisedCluster implements Cluster {
   readonly #front: ApiFront;
   readonly #stop = new AbortController();
   #members: UpMembers | undefined;
+  #faultHub: Awaited<ReturnType<typeof Hub.serveHub>> | undefined;
   #backups: RunningBackups | undefined;
   /** The locks on the cluster's identity and its ports. */
   readonly #locks: DirectoryLock[] = [];
@@ -133,6 +135,7 @@ export class SupervisedCluster implements Cluster {
       await this.#ensureCertificates();
       ensureSigningKey(pkiPaths(this.#paths.pki).serviceAccounts);
       this.#context.plan.remember(this.#log);
+      if (this.#context.hasFaultHub === true) await this.#serveFaults();
     } catch (error) {
       await Promise.all(this.#locks.map((lock) => lock.release()));
       throw error;
@@ -195,6 +198,11 @@ export class SupervisedCluster implements Cluster {
     } catch (error) {
       if (!this.#isStopping()) throw error;
     }
+  }
+
+  async #serveFaults(): Promise<void> {
+    const { serveHub } = require('../runtime/store-faults/serve-hub') as typeof Hub;
+    this.#faultHub = await serveHub({ held: this.#lock.held, clock: this.#clock, log: this.#log });
   }
 
   get #cluster(): ClusterFile {
@@ -310,6 +318,7 @@ export class SupervisedCluster implements Cluster {
     this.#members?.stop();
     this.#front.close();
     await this.#backups?.close();
+    await this.#faultHub?.close();
     await this.#supervisor.stop('apiserver', API_GRACE_MS);
     await this.#supervisor.stop('replica', REPLICA_GRACE_MS);
     this.#upFile.remove();

@@ -28,6 +28,7 @@ export type { ClusterOptions, StoreClusterOptions } from './cluster/options';
 export { startCluster } from './cluster/start-cluster';
 export type { ClusterTime } from './control/clock';
 export type { FindingsOptions, MinimalRolesOptions, RequestFilter } from './control/control-api';
+export type { StoreFaultCalls } from './cluster/handle/store-fault-calls';
 export type { Fault, Faults, Held } from './control/faults';
 export type { Nodes, PodRule, Pods } from './control/pod-rules';
 export type { WaitOptions } from '../base/faults/handle';

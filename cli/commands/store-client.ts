@@ -9,9 +9,13 @@ import type { StoreAccess } from '../../setup/connect/store-access';
 import { createKvClient, type KvClient } from '../../store/wire';
 import { removeCopyOnSignal } from './exit-on-signal';
 
+/** Like {@link withStoreClient}, for a command that stands for a program: faults reach it. */
+export const withUsersClient: typeof withStoreClient = (flags, need, run) =>
+  withStoreClient({ ...flags, program: 'command' }, need, run);
+
 /** Runs `run` with a client of the store that the flags name. */
 export async function withStoreClient(
-  flags: StoreOptions,
+  flags: StoreOptions & { readonly program?: string },
   need: Need,
   run: (client: KvClient, access: StoreAccess) => Promise<void>,
 ): Promise<void> {

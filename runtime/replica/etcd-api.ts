@@ -31,6 +31,7 @@ export interface EtcdFaceOptions extends DownloadParts {
   readonly scheme: 'http' | 'https';
   readonly peerUrlsOf?: ServedMember['peerUrlsOf'];
   readonly holderOf?: ServedMember['holderOf'];
+  readonly taps?: ServedMember['taps'];
   readonly pages: WebPages;
   readonly random: Random;
 }
@@ -169,6 +170,7 @@ export class EtcdFace implements WebHandler {
       tokenTtlMs: options.login?.tokenTtlMs,
       jwt: options.login?.jwt,
       holderOf: options.holderOf,
+      taps: options.taps,
       logger: options.logger,
     };
   }

@@ -23,6 +23,7 @@ import type { DataOptions, SlowOptions } from '../../setup/settings/options';
 import { CertificateReloader } from '../../setup/pki/certificate-reloader';
 import { withLoadedFiles } from '../../setup/pki/loaded-files';
 import type { RunningService, ServiceContext } from '../service';
+import type * as Faults from '../store-faults/replica-taps';
 import { backupCheckOf } from './backup-check';
 import { BackupReport } from './backup-report';
 import { bufferSizes } from '../member/buffer-sizes';
@@ -48,6 +49,8 @@ export interface StartReplicaOptions extends IdentityOptions, DataOptions, SlowO
   /** With which their names begin, if that is not the cluster's ID. */
   readonly backupOwnerId?: string | undefined;
   readonly tuning?: ReplicaTuning;
+  /** Its supervisor runs the hub of the store's faults. */
+  readonly storeFaults?: boolean;
   /** Keeps other local users from a single port without TLS. */
   readonly sameUser?: SameUserOptions;
 }
@@ -144,6 +147,8 @@ async function assemble(
   const onSlow = (): void => void metricsPorts.listen().catch(() => undefined);
   // A start can wait long, for a rebuild or for disk space.
   const slow = new SlowStart({ network, address: config.address, clock, logger, onSlow });
+  const site = { dataDir: options.dataDir, clusterId: config.clusterId, clock, logger, defer };
+  const tapsOf = options.storeFaults === true ? loadFaults().joinHub(site) : undefined;
   const opening = open({
     config: {
       ...config,
@@ -168,6 +173,7 @@ async function assemble(
     originOf,
     clientUrls,
     peerUrlsOf,
+    tapsOf,
     hasDirectClients: () => etcd.isUsed,
     onWrite: metrics.onWrite,
     waitsForSpace: true,
@@ -195,6 +201,7 @@ async function assemble(
     scheme,
     peerUrlsOf,
     holderOf,
+    taps: tapsOf?.(replica.kv),
     login,
     pages,
     disk,
@@ -214,6 +221,10 @@ async function assemble(
     renewCertificates: () => certificates.check(),
     reportBackups: backups.update,
   };
+}
+
+function loadFaults(): typeof Faults {
+  return require('../store-faults/replica-taps') as typeof Faults;
 }
 
 /** How the member and its peers show who they are. */

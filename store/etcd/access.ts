@@ -18,7 +18,10 @@ import { Tokens, type TokenProvider } from './tokens';
 const BEARER = 'Bearer ';
 
 /** The credentials of a call. */
-type Calling = Pick<Call<never>, 'metadata' | 'certificate' | 'trace' | 'signal'>;
+type Calling = Pick<
+  Call<never>,
+  'metadata' | 'certificate' | 'ignoredCertificate' | 'trace' | 'signal'
+>;
 
 /** Identifies the caller of each call. */
 export class Access {
@@ -46,12 +49,13 @@ export class Access {
   /** What lets faults reach this call, if they are enabled. */
   tapOf(call: Calling): Tap | undefined {
     return this.#taps?.({
+      protocol: 'etcd',
       user: () => {
         const token = tokenOf(call);
         const caller = token && this.tokens.identify(this.#store.auth(), token);
         return typeof caller === 'object' ? caller.user : undefined;
       },
-      certificate: call.certificate,
+      certificate: call.certificate ?? call.ignoredCertificate,
       isGone: () => call.signal.aborted,
     });
   }

@@ -308,6 +308,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     load,
     gate: completeness,
     store: assembled.store,
+    taps: options.tapsOf?.(assembled.store),
     clusterId: config.clusterId,
     memberId,
     health,

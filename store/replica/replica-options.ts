@@ -13,7 +13,7 @@ import type { SlowThresholds } from '../load/request-log';
 import type { MemoryBudget } from '../memory-budget';
 import type { StateStore } from '../state';
 import type { StoreTuning } from '../tuning';
-import type { OriginOf } from '../wire';
+import type { OriginOf, ServedStore, Taps } from '../wire';
 import type { LeaseJournal } from './leases/lease-journal';
 import type { SoleLog } from './recovery/sole-log';
 
@@ -141,6 +141,8 @@ export interface ReplicaOptions {
    * entries later, in batches (R16). Default: always.
    */
   readonly hasDirectClients?: () => boolean;
+  /** Lets faults reach the native protocol's clients. */
+  readonly tapsOf?: ((store: ServedStore) => Taps) | undefined;
   /** Only for a member without peers. */
   readonly leaseJournal?: LeaseJournal | undefined;
   /** The clock of lease TTLs, if it differs from `clock`. */

@@ -45,6 +45,7 @@ export async function startEtcdMember(
     readonly engine?: KvEngine;
     readonly random?: Random;
     readonly changed?: Partial<ServedMember>;
+    readonly tapsOf?: (store: ServedMember['store']) => ServedMember['taps'];
     readonly heldBytesMax?: number;
     readonly security?: WsNetworkOptions['security'];
   } = {},
@@ -75,6 +76,7 @@ export async function startEtcdMember(
     clock,
     random,
     credentials: realCredentials(4),
+    taps: options.tapsOf?.(local.kv),
     ...changed,
   };
   const server = new EtcdServer(member);

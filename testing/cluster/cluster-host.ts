@@ -1,6 +1,6 @@
 /** The calls that a cluster's worker thread serves. Each passes on to one of its parts. */
 import { assert } from '../../base/assert';
-import { connectStore } from '../../runtime/library/store/connect-store';
+import { connectAs } from '../../runtime/library/store/connect-store';
 import type { TlsCredentials } from '../client/api-access';
 import { LazyUi } from '../control/lazy-ui';
 import type { UserOptions } from '../options';
@@ -80,7 +80,7 @@ export class ClusterHost {
   }
 
   async keyHistory(key: KeyQuery['key']): Promise<KeyHistory> {
-    await using store = connectStore({ dataDir: this.#started.info.dataDir });
+    await using store = connectAs('history', { dataDir: this.#started.info.dataDir });
     return await readKeyHistory(store, key);
   }
 

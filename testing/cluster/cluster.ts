@@ -4,11 +4,12 @@ import type { StoreClient } from '../../store/client';
 import type { ApiAccess } from '../client/api-access';
 import type { ControlApi } from '../control/control-api';
 import type { UserOptions } from '../options';
+import type { StoreFaultCalls } from './handle/store-fault-calls';
 import type { KeyHistory, KeyQuery } from './key-history';
 import type { ApiLink, Link, LinkOptions } from './links/link';
 
 /** A replicated store of processes. A member is a replica, or in a `Cluster` an API server too. */
-export interface StoreCluster {
+export interface StoreCluster extends StoreFaultCalls {
   /** For the `keelson` commands. Logs are in its `logs` folder. */
   readonly dataDir: string;
   /** `replica-1`, `replica-2`, … */

@@ -7,6 +7,7 @@ import { linkCalls } from './handle/link-calls';
 import { memberCalls } from './handle/member-calls';
 import { Session } from './handle/session';
 import { storeCalls } from './handle/store-calls';
+import { storeFaultCalls } from './handle/store-fault-calls';
 import type { ClusterInfo } from './host/launch';
 import { checkClusterOptions, type ClusterOptions, type StoreClusterOptions } from './options';
 
@@ -48,6 +49,7 @@ function storeHandle(session: Session, { dataDir, replicas }: ClusterInfo): Stor
     ...memberCalls(session),
     ...linkCalls(session),
     ...storeCalls(session, dataDir),
+    ...storeFaultCalls(dataDir, session.checkRunning),
     stop,
     [Symbol.asyncDispose]: stop,
   };

@@ -2,12 +2,13 @@
 import type { Command } from 'commander';
 import type { ActionOptions, OptionType } from '../../apiserver/control';
 import { FAULT_ACTIONS, FAULT_OPTION_TYPES } from '../../apiserver/control/faults/spec';
-import { FAULT_EFFECTS } from '../../cli/commands/fault/command';
+import { FAULT_EFFECTS, STORE_FAULT_EFFECTS } from '../../cli/commands/fault/command';
 import { POD_RULE_EFFECTS } from '../../cli/commands/pod-rule/command';
+import { STORE_ACTIONS, STORE_OPTION_TYPES } from '../../store/faults/hub/spec';
 import { POD_RULE_ACTIONS, POD_RULE_OPTION_TYPES } from '../../workloads/rules/spec';
 import { code, fromHelp, page, table } from './markdown';
 
-type Action = ActionOptions<string> & { readonly verbs?: readonly string[] };
+type Action = ActionOptions<string> & Partial<Record<'verbs' | 'operations', readonly string[]>>;
 
 /** Each action with its effect and options. */
 export function actionsPage(program: Command): string {
@@ -21,6 +22,15 @@ export function actionsPage(program: Command): string {
     actionTable(FAULT_EFFECTS, FAULT_ACTIONS),
     '### Options of faults',
     optionTable(FAULT_OPTION_TYPES, addCommand(program, 'fault')),
+    '## Store fault actions',
+    "A store fault disturbs the requests of the store's clients, in both protocols. A test passes " +
+      'a [`StoreFaultSpec`](store.md#storefaultspec) to `storeFaults.add` of a cluster, or to ' +
+      '`faults.add` of a store in memory. [`match`](store.md#storematch) selects the requests. ' +
+      'An action that names operations affects only those. ' +
+      '[Store faults](../store/faults.md) has examples.',
+    actionTable(STORE_FAULT_EFFECTS, STORE_ACTIONS, 'operations'),
+    '### Options of store faults',
+    optionTable(STORE_OPTION_TYPES, addCommand(program, 'fault')),
     '## Pod rules',
     'A Pod rule decides what the simulated containers that it matches do. A test passes a ' +
       '[`PodRuleSpec`](testing.md#podrulespec) to [`pods`](testing.md#pods), and a script runs ' +
@@ -36,14 +46,15 @@ export function actionsPage(program: Command): string {
 function actionTable<Name extends string>(
   effects: Readonly<Record<Name, string>>,
   actions: Readonly<Record<Name, Action>>,
+  scope: 'verbs' | 'operations' = 'verbs',
 ): string {
   const rows = (Object.keys(effects) as Name[]).map((name) => {
-    const { options, required, verbs = [] } = actions[name];
+    const { options, required, [scope]: verbs = [] } = actions[name];
     const others = options.filter((option) => option !== required).map(code);
     const needed = required === undefined ? '' : code(required);
     return [code(name), fromHelp(effects[name]), needed, others.join(', '), verbs.join(', ')];
   });
-  return table(['action', 'effect', 'requires', 'also takes', 'verbs'], rows);
+  return table(['action', 'effect', 'requires', 'also takes', scope], rows);
 }
 
 function optionTable(types: Readonly<Record<string, OptionType>>, command: Command): string {

@@ -30,6 +30,7 @@ export const OUTLINES: readonly Outline[] = [
       'openStore',
       'OpenStoreOptions',
       'OpenedStore',
+      'MemoryStore',
       'connectStore',
       'ConnectStoreOptions',
       'StoreClient',

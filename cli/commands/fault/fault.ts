@@ -1,30 +1,39 @@
-/** `keelson fault …`: calls the fault routes and prints the results. */
-import type { FaultStatus } from '../../../apiserver/control';
+/** `keelson fault …`: calls the API's fault routes or the store's hub, and prints the results. */
 import { MATCH_FIELDS } from '../../../apiserver/control/match';
-import { FAULT_OPTIONS } from '../../../apiserver/control/faults/spec';
+import { FAULT_ACTIONS, FAULT_OPTIONS } from '../../../apiserver/control/faults/spec';
 import { CommandError } from '../../../base/failure';
-import { ControlClient } from '../../../admin/api/client';
-import { findControlTarget } from '../../../admin/api/target';
+import type { FaultGoal } from '../../../base/faults/handle';
+import { STORE_ACTIONS, STORE_MATCH_FIELDS } from '../../../store/faults/hub/spec';
 import { printTable } from '../../output/print';
-import { pairs, pick, plural, report, type ControlFlags } from '../control-output';
+import { pairs, pick, plural, report } from '../control-output';
+import { apiFaults, onAll, ownerOf, storeFaults, type FaultFlags } from './targets';
 
-interface FaultList {
-  readonly items: readonly FaultStatus[];
-}
+const OPTIONS = [...FAULT_OPTIONS, 'dropAbandoned'];
 
-export async function runFaultAdd(action: string, flags: ControlFlags): Promise<void> {
-  const body = { action, match: pick(flags, MATCH_FIELDS), ...pick(flags, FAULT_OPTIONS) };
-  const fault = await connect(flags).call<FaultStatus>('POST', 'faults', { body });
+export async function runFaultAdd(action: string, flags: FaultFlags): Promise<void> {
+  const [ofApi, ofStore] = [pick(flags, MATCH_FIELDS), pick(flags, STORE_MATCH_FIELDS)];
+  const isForStore =
+    flags.store === true ||
+    Object.keys(ofStore).length > 0 ||
+    (Object.hasOwn(STORE_ACTIONS, action) && !Object.hasOwn(FAULT_ACTIONS, action));
+  if (isForStore && Object.keys(ofApi).length > 0) {
+    throw new CommandError(
+      'A fault of the store matches by --operation, --prefix and --client, and takes no flag ' +
+        'that matches API requests.',
+    );
+  }
+  const spec = { action, match: isForStore ? ofStore : ofApi, ...pick(flags, OPTIONS) };
+  const fault = await (isForStore ? storeFaults(flags) : apiFaults(flags)).add(spec as never);
   report(flags, fault, fault.id);
 }
 
-export async function runFaultList(flags: ControlFlags): Promise<void> {
-  const list = await connect(flags).call<FaultList>('GET', 'faults');
-  if (flags.output === 'json' || list.items.length === 0) {
-    report(flags, list, 'No faults.');
+export async function runFaultList(flags: FaultFlags): Promise<void> {
+  const items = await onAll(flags, (faults) => faults.list());
+  if (flags.output === 'json' || items.length === 0) {
+    report(flags, { items }, 'No faults.');
     return;
   }
-  const rows = list.items.map(({ id, fired, held, spec: { action, match = {}, ...options } }) => ({
+  const rows = items.map(({ id, fired, held, spec: { action, match = {}, ...options } }) => ({
     ID: id,
     ACTION: action,
     FIRED: fired,
@@ -35,33 +44,23 @@ export async function runFaultList(flags: ControlFlags): Promise<void> {
   printTable(['ID', 'ACTION', 'FIRED', 'HELD', 'MATCH', 'OPTIONS'], rows);
 }
 
-export async function runFaultWait(id: number, flags: ControlFlags): Promise<void> {
-  const options = { query: pick(flags, ['fired', 'held', 'timeoutMs']), idleTimeoutMs: 0 };
-  const fault = await connect(flags).call<FaultStatus>('GET', `faults/${id}/wait`, options);
+export async function runFaultWait(id: string, flags: FaultFlags & FaultGoal): Promise<void> {
+  const { held, fired = held === undefined ? 1 : 0, timeoutMs } = flags;
+  const fault = await ownerOf(id, flags).wait(id, { fired, held, timeoutMs });
   report(flags, fault, `Fault ${id} has fired ${plural(fault.fired, 'time')}.`);
 }
 
-export async function runFaultRelease(id: number, flags: ControlFlags): Promise<void> {
-  const result = await connect(flags).call<{ released: number }>('POST', `faults/${id}/release`);
-  report(flags, result, `Released ${plural(result.released, 'request')}.`);
+export async function runFaultRelease(id: string, flags: FaultFlags): Promise<void> {
+  const released = await ownerOf(id, flags).release(id);
+  report(flags, { released }, `Released ${plural(released, 'request')}.`);
 }
 
-export async function runFaultRemove(id: number, flags: ControlFlags): Promise<void> {
-  const fault = await connect(flags).call<FaultStatus>('DELETE', `faults/${id}`);
+export async function runFaultRemove(id: string, flags: FaultFlags): Promise<void> {
+  const fault = await ownerOf(id, flags).remove(id);
   report(flags, fault, `Removed fault ${id}, which fired ${plural(fault.fired, 'time')}.`);
 }
 
-export async function runFaultClear(flags: ControlFlags): Promise<void> {
-  const list = await connect(flags).call<FaultList>('DELETE', 'faults');
-  report(flags, list, `Removed ${plural(list.items.length, 'fault')}.`);
-}
-
-/** Through a load balancer, each command would reach a different server's faults. */
-function connect(flags: ControlFlags): ControlClient {
-  const target = findControlTarget(flags);
-  if (target.backendContexts.length === 0) return new ControlClient(target);
-  throw new CommandError(
-    'Each API server of this cluster has its own faults. Choose one with --context: ' +
-      `${target.backendContexts.join(', ')}.`,
-  );
+export async function runFaultClear(flags: FaultFlags): Promise<void> {
+  const items = await onAll(flags, (faults) => faults.clear());
+  report(flags, { items }, `Removed ${plural(items.length, 'fault')}.`);
 }

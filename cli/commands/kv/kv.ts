@@ -8,7 +8,7 @@ import { CommandError } from '../../../base/failure';
 import type { StoreOptions } from '../../../setup/settings/options';
 import type { KeyRange, Revision, WatchEvent, WatchOptions } from '../../../store';
 import { keyText, print, printValue } from '../../output/print';
-import { stopSignal, withStoreClient } from '../store-client';
+import { stopSignal, withUsersClient } from '../store-client';
 import { jsonOf, printList, readOptions, type ListFlags } from './kv-list';
 
 /** Flags of every `keelson kv` command; each uses those that mean something to it. */
@@ -32,7 +32,7 @@ type Target =
 export async function runKvGet(key: string | undefined, flags: KvFlags): Promise<void> {
   const target = targetOf(key, flags);
   if (target.kind === 'range') return runKvList(key, flags);
-  await withStoreClient(flags, 'read', async (client) => {
+  await withUsersClient(flags, 'read', async (client) => {
     const { revision, keyValue } = await client.get(target.key, readOptions(flags));
     if (flags.output === 'json') {
       const shown = keyValue === undefined ? null : jsonOf(keyValue, flags.keysOnly === true);
@@ -51,7 +51,7 @@ export async function runKvGet(key: string | undefined, flags: KvFlags): Promise
 /** Writes a value, whatever was there. */
 export async function runKvPut(key: string, value: string, flags: KvFlags): Promise<void> {
   const { lease: leaseId = NO_ID } = flags;
-  await withStoreClient(flags, 'live', async (client) => {
+  await withUsersClient(flags, 'live', async (client) => {
     const { revision, results } = await client.txn({
       compare: [],
       success: [{ kind: 'put', key: utf8(key), value: utf8(value), leaseId, withPrevious: true }],
@@ -71,7 +71,7 @@ export async function runKvPut(key: string, value: string, flags: KvFlags): Prom
 export async function runKvDelete(key: string | undefined, flags: KvFlags): Promise<void> {
   const target = targetOf(key, flags);
   const range = target.kind === 'key' ? { key: target.key } : target.range;
-  await withStoreClient(flags, 'live', async (client) => {
+  await withUsersClient(flags, 'live', async (client) => {
     const { revision, results } = await client.txn({
       compare: [],
       success: [{ kind: 'deleteRange', range, withPrevious: false }],
@@ -86,7 +86,7 @@ export async function runKvDelete(key: string | undefined, flags: KvFlags): Prom
 /** Prints keys and values, all of one revision, or how many there are. */
 export async function runKvList(key: string | undefined, flags: KvFlags): Promise<void> {
   const { range } = rangeOf(key, flags);
-  await withStoreClient(flags, 'read', (client) =>
+  await withUsersClient(flags, 'read', (client) =>
     printList(client, range, flags, { print, printValue }),
   );
 }
@@ -98,7 +98,7 @@ export async function runKvWatch(key: string | undefined, flags: KvFlags): Promi
     target.kind === 'range' ? target.range : { start: target.key, end: keyAfter(target.key) };
   const signal = stopSignal();
   const isBare = flags.output === 'text' && flags.previous !== true;
-  await withStoreClient(flags, 'live', async (client) => {
+  await withUsersClient(flags, 'live', async (client) => {
     const options: WatchOptions = {
       startRevision: (flags.revision ?? 0) as Revision,
       noPuts: flags.put === false,
@@ -122,7 +122,7 @@ export async function runKvWatch(key: string | undefined, flags: KvFlags): Promi
 
 /** Forgets the history before a revision; reads and watches from it on stay possible. */
 export async function runKvCompact(revision: number | undefined, flags: KvFlags): Promise<void> {
-  await withStoreClient(flags, 'live', async (client) => {
+  await withUsersClient(flags, 'live', async (client) => {
     const target = (revision ?? (await client.currentRevision())) as Revision;
     await client.compact(target);
     const said = { compactRevision: target };

@@ -8,7 +8,7 @@ import { RealClock } from '../../../base/node';
 import { delay } from '../../../base/ports/clock';
 import type { StoreOptions } from '../../../setup/settings/options';
 import { keyText, print, printValue } from '../../output/print';
-import { stopSignal, withStoreClient } from '../store-client';
+import { stopSignal, withUsersClient } from '../store-client';
 
 export interface LeaseFlags extends StoreOptions {
   readonly output: 'json' | 'text';
@@ -20,7 +20,7 @@ export async function runLeaseGrant(
   flags: LeaseFlags & { readonly id?: string },
 ): Promise<void> {
   const chosen = flags.id === undefined ? {} : { leaseId: flags.id };
-  await withStoreClient(flags, 'live', async (client) => {
+  await withUsersClient(flags, 'live', async (client) => {
     const granted = await client.grantLease(ttlSeconds, chosen);
     print(flags.output === 'json' ? JSON.stringify(granted) : granted.leaseId);
   });
@@ -28,7 +28,7 @@ export async function runLeaseGrant(
 
 /** Ends a lease and deletes its keys. */
 export async function runLeaseRevoke(leaseId: string, flags: LeaseFlags): Promise<void> {
-  await withStoreClient(flags, 'live', async (client) => {
+  await withUsersClient(flags, 'live', async (client) => {
     const { revision } = await client.revokeLease(leaseId);
     print(flags.output === 'json' ? JSON.stringify({ revision }) : `revision ${revision}`);
   });
@@ -41,7 +41,7 @@ export async function runLeaseKeepAlive(
 ): Promise<void> {
   const signal = stopSignal();
   const clock = new RealClock();
-  await withStoreClient(flags, 'live', async (client) => {
+  await withUsersClient(flags, 'live', async (client) => {
     do {
       const renewed = await client.keepAliveLease(leaseId);
       if (renewed.ttlSeconds === 0) throw noLease(leaseId);
@@ -54,7 +54,7 @@ export async function runLeaseKeepAlive(
 
 /** Prints the ids of all leases, the first to end first. */
 export async function runLeaseList(flags: LeaseFlags): Promise<void> {
-  await withStoreClient(flags, 'read', async (client) => {
+  await withUsersClient(flags, 'read', async (client) => {
     const list = await client.leaseList();
     if (flags.output === 'json') print(JSON.stringify(list));
     else list.leaseIds.forEach(print);
@@ -66,7 +66,7 @@ export async function runLeaseTimeToLive(
   leaseId: string,
   flags: LeaseFlags & { readonly keys?: boolean },
 ): Promise<void> {
-  await withStoreClient(flags, 'read', async (client) => {
+  await withUsersClient(flags, 'read', async (client) => {
     const lease = await client.leaseTimeToLive(leaseId, { withKeys: flags.keys === true });
     if (lease.remainingSeconds < 0) throw noLease(leaseId);
     const keys = lease.keys.map(flags.output === 'json' ? plainKey : keyText);

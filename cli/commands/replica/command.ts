@@ -1,5 +1,5 @@
 /** Flags and help of `keelson replica`. */
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { LOG_SETTINGS } from '../../../setup/settings/cluster-settings';
 import type { LogOptions } from '../../../setup/settings/options';
 import type { StartReplicaOptions } from '../../../runtime/replica/start-replica';
@@ -25,6 +25,7 @@ export function registerReplica(program: Command): void {
     .requiredOption('--name <name>', 'member name', memberName)
     .addOption(dataDirOption())
     .option('--existing', 'fail if the member directory is empty')
+    .addOption(new Option('--store-faults', 'ask `keelson up` about faults').hideHelp())
     .option('--backup-dir <dir>', 'found no empty cluster beside its backups there')
     .option(
       '--members <name=host:port,...>',

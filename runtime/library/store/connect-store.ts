@@ -76,9 +76,14 @@ const OPTION_RULES: Record<keyof ConnectStoreOptions, Rule> = {
  * when done, or declare it with `await using`.
  */
 export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
+  return connectAs('library', given);
+}
+
+/** @internal Under any other name, a client with `dataDir` is keelson's own, which no fault hits. */
+export function connectAs(program: string, given: ConnectStoreOptions): StoreClient {
   const options = readOptions(given);
   const { dataDir = '', requestTimeoutMs } = options;
-  const { network, endpoints } = openAccess({ ...options, dataDir });
+  const { network, endpoints } = openAccess({ ...options, dataDir, program });
   const clock = new RealClock();
   const kv = createKvClient({
     network,

@@ -11,7 +11,8 @@ import type { Random } from '../../../base/ports/random';
 import { StoreClient } from '../../../store/client';
 import type { CallHub } from '../../../store/faults/hub/calls';
 import { FaultHub } from '../../../store/faults/hub/hub';
-import { HubLine } from '../../../store/faults/member/hub-line';
+import { joinInThread } from '../../../store/faults/hub/in-thread';
+import type { HubLine } from '../../../store/faults/member/hub-line';
 import { MemberTap } from '../../../store/faults/member/member-tap';
 import {
   ANY_ORIGIN,
@@ -83,10 +84,7 @@ export class MemoryClients implements MemoryParts {
     if (this.#started !== undefined) return this.#started;
     const { store, clock, logger } = this.#options;
     const hub = new FaultHub({ store: () => store, clock, logger });
-    // Not `queueMicrotask`, which fake timers replace.
-    const later = (deliver: () => void): void => void Promise.resolve().then(deliver);
-    const line: HubLine = new HubLine((message) => later(() => port.receive(message)));
-    const port = hub.join((message) => later(() => line.receive(message)));
+    const line = joinInThread(hub);
     const isComplete = this.#adoptMain(hub, line);
     // Only a store that has ended fails it, and no call may be waiting.
     isComplete.catch(() => undefined);

@@ -103,6 +103,10 @@ export class GatewayCall implements Call<object> {
     return !this.#hasEnded;
   }
 
+  get ignoredCertificate(): Call<object>['ignoredCertificate'] {
+    return this.#exchange.certifiedNames();
+  }
+
   get #isStream(): boolean {
     return this.#method.kind !== 'unary';
   }

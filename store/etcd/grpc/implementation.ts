@@ -14,6 +14,8 @@ export interface Call<Response> extends Traced {
   readonly metadata: Readonly<Record<string, string | readonly string[] | undefined>>;
   /** The names in the client's certificate. As in etcd, the gateway ignores certificates. */
   readonly certificate?: CertifiedNames;
+  /** The certificate that the gateway ignores. It only names the client for faults. */
+  readonly ignoredCertificate?: CertifiedNames | undefined;
   /** Identifies the gRPC connection that carries the call. */
   readonly connection?: symbol;
   /** The time until its deadline, if a gRPC client has set one. */

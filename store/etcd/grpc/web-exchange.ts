@@ -9,6 +9,7 @@ import {
   type Http2Stream,
 } from '../../../base/http';
 import { clientAddress } from '../../../base/client-address';
+import { certifiedNamesOf, type CertifiedNames } from '../../../base/tls';
 import type { ClientMemory, MemoryShare } from '../../client-memory';
 import type { Call } from './implementation';
 import { outflowOf } from './server-call';
@@ -21,6 +22,7 @@ interface Client {
   readonly address: string;
   readonly memory: MemoryShare;
   readonly window: StreamWindow;
+  readonly certificate?: CertifiedNames | undefined;
 }
 
 /** A response body of many messages, which count against the connection's window. */
@@ -34,6 +36,8 @@ export interface StreamedBody {
 export interface WebExchange {
   /** The client's. */
   readonly address: string;
+  /** The names in the client's certificate. */
+  certifiedNames(): CertifiedNames | undefined;
   readonly method: string;
   /** Path and query. */
   readonly url: string;
@@ -64,6 +68,7 @@ export class Http1Clients {
     const client = this.#clients.getOrInsertComputed(request.socket, (it) => this.#open(it));
     return {
       address: client.address,
+      certifiedNames: () => certifiedNamesOf(request.socket),
       memory: client.memory,
       method: request.method ?? '',
       url: request.url ?? '',
@@ -136,12 +141,13 @@ function streamedOverHttp1(
 export function exchangeOfHttp2(
   stream: Http2Stream,
   headers: Http2Headers,
-  { address, memory, window }: Client,
+  { address, memory, window, certificate }: Client,
   responseHeaders?: Readonly<Record<string, string>>,
 ): WebExchange & { readonly body: StreamDuplex } {
   const body = new StreamDuplex(stream);
   return {
     address,
+    certifiedNames: () => certificate,
     method: headers[':method'] ?? '',
     url: headers[':path'] ?? '',
     headers,

@@ -88,7 +88,7 @@ export class FaultSet {
     if (this.#faults.length >= FAULTS_MAX) throw new RangeError(TOO_MANY_FAULTS);
     const watches = [...this.watches].filter(({ request }) => matcher.matches(request.subject));
     const limited = withDefaultTimes(spec, FIRE_ONCE, watches.length);
-    const fault = new Fault(String(++this.#lastId), limited, matcher);
+    const fault = new Fault(`s${++this.#lastId}`, limited, matcher);
     this.#faults = [...this.#faults, fault];
     try {
       await Promise.all(watches.map((watch) => this.#disturb(fault, watch)));

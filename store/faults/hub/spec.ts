@@ -19,10 +19,12 @@ import type { Subject } from '../subject';
 const CHANGES = ['put', 'delete', 'txn', 'write', 'grant', 'revoke'];
 const REQUESTS = ['get', 'list', 'read', ...CHANGES, 'keep-alive'];
 const OF_LEASES = ['grant', 'keep-alive', 'revoke'];
-const MATCH_FIELDS = ['operation', 'prefix', 'client'] as const;
+
+/** The fields of `match`. */
+export const STORE_MATCH_FIELDS = ['operation', 'prefix', 'client'] as const;
 
 /** What `match.operation` takes. */
-export const STORE_OPERATIONS: readonly string[] = [...REQUESTS, 'watch'];
+const STORE_OPERATIONS: readonly string[] = [...REQUESTS, 'watch'];
 
 /** The values that each option takes. */
 export const STORE_OPTION_TYPES = {
@@ -65,9 +67,9 @@ export class Matcher {
 
   constructor(match: unknown = {}) {
     if (!isOptions(match)) throw new TypeError(`match must be an object, got ${show(match)}`);
-    const values: Partial<Record<(typeof MATCH_FIELDS)[number], string[]>> = {};
+    const values: Partial<Record<(typeof STORE_MATCH_FIELDS)[number], string[]>> = {};
     for (const [name, value] of Object.entries(match)) {
-      const field = CHECKS.oneOf('match option', name, MATCH_FIELDS);
+      const field = CHECKS.oneOf('match option', name, STORE_MATCH_FIELDS);
       values[field] = CHECKS.matchValues(field, value);
     }
     for (const each of values.operation ?? []) CHECKS.oneOf('operation', each, STORE_OPERATIONS);

@@ -9,6 +9,7 @@ import type { WatchHandle, WatchSource } from '../server/watch-source';
 
 /** Who sends requests, over a connection or in a call. */
 export interface TapClient {
+  readonly protocol: 'native' | 'etcd';
   /** The user that has logged in, if any. */
   user(): string | undefined;
   readonly certificate: Partial<CertifiedNames> | undefined;

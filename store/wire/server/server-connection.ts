@@ -128,6 +128,7 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
   tap(taps: Taps): boolean {
     const { commonName, peerNames: dnsNames, program } = this.#link;
     this.#context.tap = taps({
+      protocol: 'native',
       user: () => this.#context.access.loginName,
       certificate: { commonName, dnsNames },
       program,
