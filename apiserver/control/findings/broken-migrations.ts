@@ -1,4 +1,5 @@
 /** Finds the requests that met what a CRD migration left in an earlier version. */
+import { clipped, evidenceLine } from '../../../base/findings/wording';
 import {
   MANAGED_IN_REMOVED,
   MANAGED_IN_UNFIT,
@@ -9,7 +10,7 @@ import {
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import type { FindingList } from './finding-list';
 import { targetKey, type Sighting } from './sighting';
-import { clientName, clipped, evidenceLine, targetName } from './wording';
+import { clientName, targetName } from './wording';
 
 const EVIDENCE_LINES_MAX = 2;
 

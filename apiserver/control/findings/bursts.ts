@@ -1,6 +1,6 @@
 /** Counts repetitions of a request in windows of time, for a bounded number of keys. */
 import { LRUCache } from '../../../base/bundled/lru-cache';
-import { evidenceLine } from './wording';
+import { evidenceLine } from '../../../base/findings/wording';
 
 /** The repetitions of one key since its window began. */
 export interface Burst {

@@ -1,10 +1,11 @@
 /** Finds a client whose writes of an object keep failing with a conflict. */
+import { clipped, seconds } from '../../../base/findings/wording';
 import { textAt } from '../../machinery/fields';
 import type { ApiError } from '../../machinery/status';
 import { Bursts, STORM } from './bursts';
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import { sightingKey } from './sighting';
-import { clientName, clipped, seconds, targetName } from './wording';
+import { clientName, targetName } from './wording';
 import type { SeenWrite } from './write-effects';
 
 export class ConflictStorms implements Detector {

@@ -1,9 +1,10 @@
 /** Finds the requests that RBAC denied. A finding is one missing permission. */
+import { evidenceLine, times } from '../../../base/findings/wording';
 import { WELL_KNOWN } from '../findings-surface';
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import type { FindingList } from './finding-list';
 import type { Sighting } from './sighting';
-import { clientName, evidenceLine, targetName, times } from './wording';
+import { clientName, targetName } from './wording';
 
 const EVIDENCE_LINES_MAX = 2;
 

@@ -2,11 +2,11 @@
  * Keeps what the simulation says would differ on a cluster. Its Events end with their namespace or
  * with a reset, and a suite deletes both before anyone asks for findings.
  */
+import { clipped } from '../../../base/findings/wording';
 import { textAt } from '../../machinery/fields';
 import type { ObservedWrite } from '../findings-surface';
 import { SKIP_CHECK } from '../finding-contract';
 import type { FindingList } from './finding-list';
-import { clipped } from './wording';
 
 const REASONS = ['ProcessLimitation', 'NotSimulated'];
 /** An Event that lists the fields of a Pod by their cause: `FIELDS (CAUSE); FIELDS (CAUSE)`. */

@@ -1,10 +1,11 @@
 /** Finds two clients that keep undoing each other's change of a field. */
+import { clipped, seconds, times } from '../../../base/findings/wording';
 import { Bursts } from './bursts';
 import type { Detector, DetectorScope } from './detector';
 import type { FindingClient } from '../finding-contract';
 import type { Revert } from './reverts';
 import { clientKey, targetKey, type Sighting } from './sighting';
-import { clientName, clipped, seconds, targetName, times } from './wording';
+import { clientName, targetName } from './wording';
 import { textOf, type SeenWrite } from './write-effects';
 
 const WINDOW_MS = 60_000;

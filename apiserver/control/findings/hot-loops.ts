@@ -3,11 +3,12 @@
  * unconditionally in each reconcile, so only the writes beyond what recent changes explain count.
  */
 import { LRUCache } from '../../../base/bundled/lru-cache';
+import { clipped, seconds, times } from '../../../base/findings/wording';
 import { Bursts, KEYS_MAX, REPEATS_PER_CHANGE, STORM } from './bursts';
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import { RecentCount } from './recent-count';
 import { sightingKey, type Sighting } from './sighting';
-import { clientName, clipped, seconds, targetName, times } from './wording';
+import { clientName, targetName } from './wording';
 import type { IdleWrite, SeenWrite } from './write-effects';
 
 /** A client's last write of a timestamp or a flip. */

@@ -3,10 +3,11 @@
  * counted: tests and scripts poll with them. Suites with a watch per test also change objects.
  */
 import { LRUCache } from '../../../base/bundled/lru-cache';
+import { clipped, seconds, times } from '../../../base/findings/wording';
 import { Bursts, KEYS_MAX, REPEATS_PER_CHANGE, STORM } from './bursts';
 import type { Detector, DetectorScope, SeenResponse } from './detector';
 import { sightingKey, type Sighting } from './sighting';
-import { clientName, clipped, seconds, targetName, times } from './wording';
+import { clientName, targetName } from './wording';
 
 export class RelistStorms implements Detector {
   readonly #bursts = new Bursts(STORM.windowMs);

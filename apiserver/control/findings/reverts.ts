@@ -1,10 +1,10 @@
 /** Remembers the last change of recently written fields, to recognize a write that undoes it. */
 import { LRUCache } from '../../../base/bundled/lru-cache';
+import { clipped } from '../../../base/findings/wording';
 import { KEYS_MAX } from './bursts';
 import type { DigestedChange } from './field-values';
 import type { FindingClient } from '../finding-contract';
 import { targetKey, type Sighting } from './sighting';
-import { clipped } from './wording';
 
 interface LastChange {
   readonly client: FindingClient;

@@ -1,4 +1,5 @@
 /** A request as the detectors see it. */
+import { clipped } from '../../../base/findings/wording';
 import {
   fieldManagerOf,
   nameOfPath,
@@ -9,7 +10,6 @@ import {
 } from '../findings-surface';
 import { groupResourceName } from '../../machinery/object';
 import type { FindingClient, FindingTarget } from '../finding-contract';
-import { clipped } from './wording';
 
 /** Who did what to which object, and when. Its strings are bounded, and safe to keep. */
 export interface Sighting {

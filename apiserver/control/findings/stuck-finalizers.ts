@@ -1,5 +1,6 @@
 /** Finds terminating objects that wait for a client's finalizer, and have stopped changing. */
 import { LRUCache } from '../../../base/bundled/lru-cache';
+import { clipped, evidenceLine, seconds } from '../../../base/findings/wording';
 import type { Kv } from '../../../store/index';
 import { numberAt, textAt, textsAt } from '../../machinery/fields';
 import type { KubernetesObject } from '../../machinery/object';
@@ -14,7 +15,7 @@ import type { Detector } from './detector';
 import type { FindingClient } from '../finding-contract';
 import type { FindingList } from './finding-list';
 import { targetKey, type Sighting } from './sighting';
-import { clientName, clipped, evidenceLine, seconds, targetName } from './wording';
+import { clientName, targetName } from './wording';
 import type { SeenWrite } from './write-effects';
 
 /** How long a terminating object may stay unchanged by default. Less than `waitFor` waits. */

@@ -1,4 +1,5 @@
 /** Lets the simulation judge the cluster's present state: what is not Ready, and misconfigured. */
+import { clipped } from '../../../base/findings/wording';
 import { childSignal } from '../../../base/async/child-signal';
 import { asStored, type Kind, type StoredObject } from '../../controllers';
 import {
@@ -11,7 +12,6 @@ import {
 } from '../findings-surface';
 import type { Finding, FindingPage } from '../finding-contract';
 import { FindingList } from './finding-list';
-import { clipped } from './wording';
 
 /** Reads stored objects from the watch cache, so no fault, webhook or log is involved. */
 export interface ClusterReader {
