@@ -8,6 +8,7 @@ export {
   fenceOf,
   isQueued,
   leaseIdOf,
+  namesLease,
   queueRange,
   setValue,
   type QueueEntry,

@@ -59,18 +59,22 @@ export function leaseIdOf(key: Uint8Array): string {
   return text.slice(text.lastIndexOf('/') + 1).padStart(16, '0');
 }
 
+/** Whether a key is named after its lease, as an entry is. */
+export function namesLease({ key, leaseId }: Pick<QueueEntry, 'key' | 'leaseId'>): boolean {
+  if (leaseId === NO_ID) return false;
+  // The etcd3 package writes the lease's ID in decimal.
+  const decimal = `/${BigInt(`0x${leaseId}`)}`;
+  return leaseIdOf(key) === leaseId || Buffer.from(key).toString().endsWith(decimal);
+}
+
 /** Warns if `blocker` is no client's entry, and so may never leave the queue `name`. */
 export function warnOfDataKey(
   logger: QueueLogger | undefined,
   name: Uint8Array,
   blocker: Pick<QueueEntry, 'key' | 'leaseId'>,
 ): void {
-  const { leaseId } = blocker;
+  if (namesLease(blocker)) return;
   const key = Buffer.from(blocker.key).toString();
-  // The etcd3 package writes the lease's ID in decimal.
-  const namesLease =
-    leaseIdOf(blocker.key) === leaseId || key.endsWith(`/${BigInt(`0x${leaseId}`)}`);
-  if (leaseId !== NO_ID && namesLease) return;
   logger?.warn(
     'a data key below the name of a lock counts as its holder. Give the lock a name of its own',
     { lock: Buffer.from(name).toString(), key },

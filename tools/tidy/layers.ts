@@ -23,6 +23,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ['store/engine/', 2],
   ['store/wire/', 2],
   ['store/lock/', 2],
+  ['store/faults/findings/', 2],
   ['store/client/', 3],
   ['store/etcd/client/', 3],
   ['store/etcd/', 2],
