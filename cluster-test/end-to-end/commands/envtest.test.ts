@@ -11,7 +11,7 @@ import { createSigningKey } from '../../../base/node';
 import { AS_ROOT, relayAsStranger } from '../../../base/node/network/same-user/test-support';
 import { isLongRun, LONG_RUN_ONLY } from '../../../base/test-support/run-size';
 import { writeAssets } from '../../../testing/envtest/assets';
-import { runKeelson } from '../../fault-injection/harness/command';
+import { runKeelson } from '../../../testing/faults/command';
 import { waitFor } from '../../fault-injection/harness/processes';
 
 const DEFAULT = '/api/v1/namespaces/default';

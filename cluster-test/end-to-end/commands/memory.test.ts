@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { builtPath } from '../../../base/node/package-info';
-import { runKeelson } from '../../fault-injection/harness/command';
+import { runKeelson } from '../../../testing/faults/command';
 import { Kubectl } from '../../launch/kubectl';
 
 t.test('a server is started, reset and stopped from the command line', async (t) => {

@@ -1,7 +1,7 @@
 /** Pod rules, Node failures and logs from the command line, on a durable cluster that restarts. */
 import t from 'tap';
 import { startCluster } from '../../../testing';
-import { runKeelson } from '../../fault-injection/harness/command';
+import { runKeelson } from '../../../testing/faults/command';
 import { ProcessCluster } from '../../launch/process-cluster';
 
 const FLAGS = ['--replicas=1', '--apiservers=2', '--workloads', '--enable-faults'];

@@ -19,7 +19,7 @@ import {
   corruptState,
   startAndStall,
 } from '../../fault-injection/faults/catch-up-faults';
-import { addReplica } from '../../fault-injection/faults/member-faults';
+import { addReplica } from '../../../testing/faults/table/member-faults';
 import { catchUp, snapshotsOf } from '../../fault-injection/harness/catch-up';
 import { Observer } from '../../fault-injection/harness/observer';
 import { TestCluster } from '../../fault-injection/harness/test-cluster';

@@ -1,14 +1,14 @@
 /** The catalogue of faults, and their selection by name on the command line. */
 import { CATCH_UP_FAULTS } from './catch-up-faults';
 import { CHORE_FAULTS } from './chores/chore-faults';
-import { CLOCK_FAULTS } from './clock-faults';
-import { DISK_FAULTS } from './disk-faults';
-import type { Fault } from './fault';
-import { LINK_FAULTS } from './link-faults';
-import { MEMBER_FAULTS } from './member-faults';
-import { POWER_FAULTS } from './power-faults';
+import { CLOCK_FAULTS } from '../../../testing/faults/table/clock-faults';
+import { DISK_FAULTS } from '../../../testing/faults/table/disk-faults';
+import type { Fault } from '../../../testing/faults/table/fault';
+import { LINK_FAULTS } from '../../../testing/faults/table/link-faults';
+import { MEMBER_FAULTS } from '../../../testing/faults/table/member-faults';
+import { POWER_FAULTS } from '../../../testing/faults/table/power-faults';
 import { PRESSURE_FAULTS } from './pressure-faults';
-import { PROCESS_FAULTS } from './process-faults';
+import { PROCESS_FAULTS } from '../../../testing/faults/table/process-faults';
 
 /** In the order in which `--help` lists them. */
 export const CATALOGUE: readonly Fault[] = [

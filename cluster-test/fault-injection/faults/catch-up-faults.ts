@@ -8,8 +8,8 @@ import { catchUp, snapshotsOf } from '../harness/catch-up';
 import type { TestCluster } from '../harness/test-cluster';
 import { pause } from '../load/notebook';
 import { SteadyWrites } from '../load/steady-writes';
-import type { Fault, Ongoing, Scene } from './fault';
-import { followerOf } from './victims';
+import type { Fault, Ongoing, Scene } from '../../../testing/faults/table/fault';
+import { followerOf } from '../../../testing/faults/table/victims';
 
 const MIB = 1024 * 1024;
 /** More than the 24 MiB of log that a leader keeps in memory. */

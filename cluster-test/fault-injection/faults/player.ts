@@ -6,7 +6,7 @@ import type { Observer } from '../harness/observer';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultSpan } from '../harness/time-line';
 import type { RunningWorkloads } from '../load';
-import type { Ongoing } from './fault';
+import type { Ongoing } from '../../../testing/faults/table/fault';
 import type { PlannedFault } from './schedule';
 
 /** The cluster to play a schedule on, and when to stop. */

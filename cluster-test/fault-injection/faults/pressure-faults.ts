@@ -2,9 +2,9 @@
 import { openFilesLimit } from '../../../base/node';
 import { flood } from '../load/connection-flood';
 import { pause } from '../load/notebook';
-import { NEEDS_DISKS } from './disk-faults';
-import type { Fault, Ongoing, Scene } from './fault';
-import { shuffled, someOf } from './victims';
+import { NEEDS_DISKS } from '../../../testing/faults/table/disk-faults';
+import type { Fault, Ongoing, Scene } from '../../../testing/faults/table/fault';
+import { shuffled, someOf } from '../../../testing/faults/table/victims';
 
 const group = 'pressure';
 /** The usual soft limit on descriptors, and enough connections to exceed it. */

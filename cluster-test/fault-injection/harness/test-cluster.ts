@@ -28,8 +28,8 @@ import type {
 import type { SupervisedChild } from '../../../supervisor/children/supervised-child';
 import type { StoreTuning } from '../../../store/tuning';
 import { createKvClient, type AbortableKvClient } from '../../../store/wire';
-import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from './conditions';
-import { ReplicaDisks } from './disk/replica-disks';
+import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from '../../../testing/faults/conditions';
+import { ReplicaDisks } from '../../../testing/faults/disk/replica-disks';
 import { withOpenFilesMax } from './open-files-max';
 import { NativePauses } from './preemption/native-pauses';
 import type { AdminIdentity, ApiServerPlace, RunningCluster, TlsEndpoint } from './running-cluster';
@@ -65,7 +65,7 @@ export interface OwnEnd {
 }
 
 const LOOK_MS = 50;
-const hookPath = (): string => builtPath('cluster-test/fault-injection/harness/member-hook.ts');
+const hookPath = (): string => builtPath('testing/faults/condition-hooks.ts');
 /** A constant delay, so that a replica is back soon after its disk is repaired. */
 const BACKOFF = { firstMs: 300, maxMs: 300 };
 /** The checker must know every write to the PodDisruptionBudgets that a workload uses. */

@@ -6,7 +6,7 @@ import { CommandError } from '../../../base/failure';
 import { SeededRandom } from '../../../base/ports/random';
 import { renderTable } from '../../../base/table';
 import { Guard } from '../../../testing/faults/guard';
-import { compileLibrary } from '../harness/disk/preload-library';
+import { compileLibrary } from '../../../testing/faults/disk/preload-library';
 import { Load } from './load';
 import type { MachineRoom } from './machine';
 import { drawTrials, type PlannedTrial } from './plan';

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listProcesses } from '../../../testing/command/process-table';
 import type { Guard } from '../../../testing/faults/guard';
-import { VolatileDisk } from '../harness/disk/volatile-disk';
+import { VolatileDisk } from '../../../testing/faults/disk/volatile-disk';
 
 /** What the machines of a run share. */
 export interface MachineRoom {

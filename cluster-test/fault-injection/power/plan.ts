@@ -1,6 +1,6 @@
 /** The trials of a power-cut campaign, as data drawn from a seed. */
 import type { Random } from '../../../base/ports/random';
-import { shuffled } from '../faults/victims';
+import { shuffled } from '../../../testing/faults/table/victims';
 import { SCENES, type Scene } from './scenes';
 import { SUBJECTS, type Subject } from './subjects';
 

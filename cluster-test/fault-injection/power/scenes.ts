@@ -7,7 +7,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Trap } from '../harness/disk/control-file';
+import type { Trap } from '../../../testing/faults/disk/control-file';
 import type { Load } from './load';
 import type { Machine } from './machine';
 import { keelson, type Subject } from './subjects';

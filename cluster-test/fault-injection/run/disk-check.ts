@@ -1,6 +1,6 @@
 /** After the load, stops all processes gracefully and verifies the replicas' stored data. */
 import type { Breach } from '../check/verdict';
-import { READING_TIMEOUT_MS, runKeelson } from '../harness/command';
+import { READING_TIMEOUT_MS, runKeelson } from '../../../testing/faults/command';
 import type { TestCluster } from '../harness/test-cluster';
 import type { FaultSpan } from '../harness/time-line';
 

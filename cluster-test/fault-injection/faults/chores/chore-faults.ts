@@ -2,8 +2,8 @@
  * What an administrator does to a serving store, at a bad moment. Each chore runs alone, so that
  * nothing else can explain a store that stops serving, and checks its own rules of progress.
  */
-import { NEEDS_DISKS } from '../disk-faults';
-import type { Fault } from '../fault';
+import { NEEDS_DISKS } from '../../../../testing/faults/table/disk-faults';
+import type { Fault } from '../../../../testing/faults/table/fault';
 import { defragOnTightDisks } from './defrag';
 import { deleteAfterStart } from './delete-after-start';
 import { hangBackups } from './hung-backup';

@@ -6,7 +6,7 @@ import { countLogged } from '../../harness/member-log';
 import { awaitMerges } from '../../harness/member-tables';
 import { fillTo } from '../../load/bulk';
 import { pause } from '../../load/notebook';
-import { underway, type Ongoing, type Scene } from '../fault';
+import { underway, type Ongoing, type Scene } from '../../../../testing/faults/table/fault';
 import { probeDuring } from './probe';
 import { drawStateMib } from './state-size';
 

@@ -5,13 +5,13 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../../../base/assert';
-import type { ControlFile } from '../../harness/disk/control-file';
+import type { ControlFile } from '../../../../testing/faults/disk/control-file';
 import { drawProcessTuning } from '../../harness/process-tuning';
 import { waitUntil } from '../../harness/processes';
 import { SideMember } from '../../harness/side-member';
 import { fillTo } from '../../load/bulk';
 import { pause } from '../../load/notebook';
-import { underway, type Ongoing, type Scene } from '../fault';
+import { underway, type Ongoing, type Scene } from '../../../../testing/faults/table/fault';
 import { probeDuring, type Probing } from './probe';
 
 const STATE_BYTES_MAX = 4 * 1024 * 1024;

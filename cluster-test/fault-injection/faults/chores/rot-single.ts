@@ -7,7 +7,7 @@ import { drawProcessTuning } from '../../harness/process-tuning';
 import { SideMember } from '../../harness/side-member';
 import { damageTable, type Damage } from '../../harness/table-damage';
 import { bulkValue, writePairs, type Pair } from '../../load/bulk';
-import { underway, type Ongoing, type Scene } from '../fault';
+import { underway, type Ongoing, type Scene } from '../../../../testing/faults/table/fault';
 import { followDamaged } from './follow-damaged';
 
 const KIB = 1024;

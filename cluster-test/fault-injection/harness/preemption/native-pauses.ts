@@ -5,7 +5,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { compileShared } from '../c-compiler';
+import { compileShared } from '../../../../testing/faults/disk/c-compiler';
 
 const SOURCE = String.raw`
 #define _GNU_SOURCE

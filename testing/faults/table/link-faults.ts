@@ -1,5 +1,5 @@
 /** Network faults: one-way and two-way cuts, flapping, slow links and half-open connections. */
-import type { Direction } from '../../../testing/faults/links';
+import type { Direction } from '../links';
 import type { Fault, Ongoing, Scene } from './fault';
 import { described, leaderOf, majorityOf, shuffled, someOf } from './victims';
 

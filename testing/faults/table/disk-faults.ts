@@ -8,10 +8,10 @@ import {
   moveFromSmallDisk,
   moveToSmallDisk,
   smallDiskObstacle,
-} from '../harness/small-disk';
-import type { SyncTrouble } from '../harness/disk/control-file';
-import { waitFor } from '../harness/processes';
-import type { TestCluster } from '../harness/test-cluster';
+} from '../../../cluster-test/fault-injection/harness/small-disk';
+import type { SyncTrouble } from '../disk/control-file';
+import { waitFor } from '../../../cluster-test/fault-injection/harness/processes';
+import type { TestCluster } from '../../../cluster-test/fault-injection/harness/test-cluster';
 import type { Fault, Ongoing, Scene } from './fault';
 import { replace } from './member-faults';
 import { described, leaderOf, someOf } from './victims';

@@ -1,6 +1,6 @@
 /** Puts each replica of a test cluster on a `VolatileDisk`. */
 import { join } from 'node:path';
-import type { Random } from '../../../../base/ports/random';
+import type { Random } from '../../../base/ports/random';
 import type { SyncTrouble } from './control-file';
 import type { Severity } from './file-model';
 import { compileLibrary } from './preload-library';

@@ -3,7 +3,7 @@
  * any version that it has had since the last sync, independently of the others, and so does the
  * size. A page that never reached the disk reads as zeros.
  */
-import type { Random } from '../../../../base/ports/random';
+import type { Random } from '../../../base/ports/random';
 
 /** A change of a file's content. */
 export type FileChange =

@@ -1,6 +1,6 @@
 /** The model reaches every state that it promises, and no other. */
 import t from 'tap';
-import { SeededRandom } from '../../../../base/ports/random';
+import { SeededRandom } from '../../../base/ports/random';
 import { DiskModel, drawSeverity, type Operation } from './disk-model';
 
 const create = (path: string, inode = 1n): Operation => ({ kind: 'create', path, inode, mode: 0 });

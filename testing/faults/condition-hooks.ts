@@ -6,10 +6,10 @@
  */
 import fs from 'node:fs';
 import threads, { type WorkerOptions } from 'node:worker_threads';
-import type { Harness } from '../../../runtime/replica/harness';
-import type { StoreTuning } from '../../../store/tuning';
+import type { Harness } from '../../runtime/replica/harness';
+import type { StoreTuning } from '../../store/tuning';
 import type { Conditions } from './conditions';
-import { installPauses } from './preemption/script-pauses';
+import { installPauses } from '../../cluster-test/fault-injection/harness/preemption/script-pauses';
 
 /** Maximum age of the cached conditions. */
 const FRESH_MS = 50;

@@ -7,7 +7,7 @@
  * of the same name or the same file keep their order. So a move between directories is durable
  * once either is synced, together with their own creation.
  */
-import type { Random } from '../../../../base/ports/random';
+import type { Random } from '../../../base/ports/random';
 import { FileModel, type FileChange, type Severity } from './file-model';
 
 /** A successful system call. Paths are relative to the root. */

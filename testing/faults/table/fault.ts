@@ -1,9 +1,9 @@
 /** The interface of a fault, which is injected into a running cluster and later healed. */
 import type { Random } from '../../../base/ports/random';
-import type { Observer } from '../harness/observer';
-import type { TestCluster } from '../harness/test-cluster';
-import type { FaultGroup } from '../harness/time-line';
-import type { RunningWorkloads } from '../load';
+import type { Observer } from '../../../cluster-test/fault-injection/harness/observer';
+import type { TestCluster } from '../../../cluster-test/fault-injection/harness/test-cluster';
+import type { FaultGroup } from '../../../cluster-test/fault-injection/harness/time-line';
+import type { RunningWorkloads } from '../../../cluster-test/fault-injection/load';
 
 /** The context in which a fault is injected. */
 export interface Scene {

@@ -6,7 +6,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import type { Random } from '../../../../base/ports/random';
+import type { Random } from '../../../base/ports/random';
 import { ControlFile } from './control-file';
 import { DiskModel, drawSeverity } from './disk-model';
 import type { Severity } from './file-model';

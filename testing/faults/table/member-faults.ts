@@ -1,8 +1,8 @@
 /** Operator actions on a serving cluster: membership changes, leadership transfer and backups. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { insistOnKeelson, READING_TIMEOUT_MS, runKeelson } from '../harness/command';
-import type { TestCluster } from '../harness/test-cluster';
+import { insistOnKeelson, READING_TIMEOUT_MS, runKeelson } from '../command';
+import type { TestCluster } from '../../../cluster-test/fault-injection/harness/test-cluster';
 import { underway, type Fault, type Scene } from './fault';
 import { described, followerOf, someOf } from './victims';
 

@@ -5,8 +5,8 @@ import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { SeededRandom } from '../../../../base/ports/random';
-import { waitUntil } from '../processes';
+import { SeededRandom } from '../../../base/ports/random';
+import { waitUntil } from '../../../cluster-test/fault-injection/harness/processes';
 import { TOTAL_LOSS } from './file-model';
 import { compileLibrary } from './preload-library';
 import { readTree } from './real-tree';

@@ -1,6 +1,6 @@
 /** Runs keelson's CLI commands to completion, as an operator would. */
 import { execFile } from 'node:child_process';
-import { builtPath } from '../../../base/node/package-info';
+import { builtPath } from '../../base/node/package-info';
 
 const TIMEOUT_MS = 30_000;
 /** Timeout for commands that read a whole state, possibly several at once. */

@@ -1,5 +1,5 @@
 /** Power cuts, which lose any part of what is not synced. `../power` aims them at rare phases. */
-import { TOTAL_LOSS, type Severity } from '../harness/disk/file-model';
+import { TOTAL_LOSS, type Severity } from '../disk/file-model';
 import { NEEDS_DISKS } from './disk-faults';
 import type { Fault, Ongoing, Scene } from './fault';
 import { kill } from './process-faults';

@@ -7,7 +7,7 @@
  * most one operation lacks its record after a SIGKILL, and the control file names it.
  * `journal.ts` reads the records, and `control-file.ts` mirrors `struct control`.
  */
-import { compileShared } from '../c-compiler';
+import { compileShared } from './c-compiler';
 
 const SOURCE = String.raw`
 #define _GNU_SOURCE
