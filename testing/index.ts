@@ -33,6 +33,13 @@ export type { Fault, Faults, Held } from './control/faults';
 export type { Nodes, PodRule, Pods } from './control/pod-rules';
 export type { WaitOptions } from '../base/faults/handle';
 export { explore, type ExploreOptions, type ExploreResult } from './explore/start-exploration';
+export type {
+  FaultGroup,
+  FaultName,
+  InjectableFault,
+  InjectedFault,
+  InjectOptions,
+} from './faults/injection';
 export type { Keelson, Snapshot, WebhookServing } from './keelson';
 export type { KeelsonOptions, UserOptions, WebhookOptions } from './options';
 export { startKeelson } from './start-keelson';

@@ -3,6 +3,8 @@ import { assert } from '../../base/assert';
 import { connectAs } from '../../runtime/library/store/connect-store';
 import type { TlsCredentials } from '../client/api-access';
 import { LazyUi } from '../control/lazy-ui';
+import type { InjectableFault, InjectOptions } from '../faults/injection';
+import { Injector, type Injection } from '../faults/injector';
 import type { UserOptions } from '../options';
 import { whenApiReady } from './host/api-readiness';
 import { issueApiUser } from './host/credentials';
@@ -22,6 +24,7 @@ export class ClusterHost {
   readonly #ui = new LazyUi();
   readonly #log: (line: string) => void;
   #launched: Launched | undefined;
+  #faults: Injector | undefined;
 
   /** `log` sends a line to the test. */
   constructor(log: (line: string) => void) {
@@ -54,14 +57,30 @@ export class ClusterHost {
     this.#started.cluster.partition(members);
   }
 
+  inject(name: string, options: InjectOptions): Promise<Injection> {
+    return this.#injector.inject(name, options);
+  }
+
+  injectable(): readonly InjectableFault[] {
+    return this.#injector.injectable();
+  }
+
+  undo(id: number): Promise<void> {
+    return this.#injector.undo(id);
+  }
+
+  replicas(): readonly string[] {
+    return this.#started.cluster.replicas;
+  }
+
   liveApiServers(): readonly string[] {
     return this.#started.cluster.liveApiServers;
   }
 
   async heal(): Promise<void> {
-    const { cluster, info } = this.#started;
+    const { info } = this.#started;
     this.#links.healAll();
-    await cluster.heal(RECOVERY_TIMEOUT_MS);
+    await this.#injector.heal();
     await this.leader();
     if (info.api !== undefined) await whenApiReady(info.api, RECOVERY_TIMEOUT_MS);
   }
@@ -99,6 +118,10 @@ export class ClusterHost {
     } finally {
       await this.#launcher.stop();
     }
+  }
+
+  get #injector(): Injector {
+    return (this.#faults ??= new Injector(this.#started.cluster, RECOVERY_TIMEOUT_MS));
   }
 
   get #started(): Launched {

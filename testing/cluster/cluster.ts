@@ -3,6 +3,7 @@ import type { ObjectHistory, ObjectQuery } from '../../apiserver/control';
 import type { StoreClient } from '../../store/client';
 import type { ApiAccess } from '../client/api-access';
 import type { ControlApi } from '../control/control-api';
+import type { FaultName, InjectableFault, InjectedFault, InjectOptions } from '../faults/injection';
 import type { UserOptions } from '../options';
 import type { StoreFaultCalls } from './handle/store-fault-calls';
 import type { KeyHistory, KeyQuery } from './key-history';
@@ -12,7 +13,7 @@ import type { ApiLink, Link, LinkOptions } from './links/link';
 export interface StoreCluster extends StoreFaultCalls {
   /** For the `keelson` commands. Logs are in its `logs` folder. */
   readonly dataDir: string;
-  /** `replica-1`, `replica-2`, … */
+  /** The current replicas: `replica-1`, `replica-2`, … A new one gets a new name. */
   readonly replicas: readonly string[];
   /** A client of the store with full access, which no link carries. `stop()` closes it. */
   connect(): StoreClient;
@@ -35,6 +36,13 @@ export interface StoreCluster extends StoreFaultCalls {
   resume(member: string): Promise<void>;
   /** Silently cuts these members off from all others. Partitions add up. */
   partition(members: string | readonly string[]): Promise<void>;
+  /**
+   * Injects a fault by name, and resolves when it is in force. It lasts until its `undo` or `heal`.
+   * Faults add up. A change of leader or members is complete when this resolves.
+   */
+  inject(name: FaultName, options?: InjectOptions): Promise<InjectedFault>;
+  /** Lists the faults of `inject`, with what prevents each on this cluster and machine now. */
+  injectable(): Promise<readonly InjectableFault[]>;
   /** Undoes the faults of all members and links, and waits for a leader and a ready API. */
   heal(): Promise<void>;
   /** Ends all processes, and removes a temporary data directory. Idempotent. */

@@ -3,6 +3,7 @@ import { abortable } from '../../base/async/abortable';
 import { KitThread } from '../kit-thread';
 import type { Cluster, StoreCluster } from './cluster';
 import { withApi } from './handle/api-calls';
+import { injectCalls } from './handle/inject-calls';
 import { linkCalls } from './handle/link-calls';
 import { memberCalls } from './handle/member-calls';
 import { Session } from './handle/session';
@@ -43,9 +44,13 @@ export async function startCluster(options: ClusterOptions = {}): Promise<StoreC
 
 function storeHandle(session: Session, { dataDir, replicas }: ClusterInfo): StoreCluster {
   const stop = (): Promise<void> => session.stop();
+  session.replicas = replicas;
   return {
     dataDir,
-    replicas,
+    get replicas() {
+      return session.replicas;
+    },
+    ...injectCalls(session),
     ...memberCalls(session),
     ...linkCalls(session),
     ...storeCalls(session, dataDir),

@@ -9,27 +9,42 @@ const RETRY_MS = 500;
 /** Longer than the longest fault that may block a command. */
 const RETRY_TIMEOUT_MS = 90_000;
 
+/** When a command is ended. */
+interface Limits {
+  readonly timeout?: number;
+  readonly signal?: AbortSignal;
+}
+
 /** Runs a command. Resolves with its output, or rejects with its error message. */
-export function runKeelson(args: readonly string[], timeout = TIMEOUT_MS): Promise<string> {
+export function runKeelson(args: readonly string[], limits: Limits = {}): Promise<string> {
   return new Promise((resolve, reject) => {
     const command = [builtPath('bin/keelson.ts'), ...args];
-    execFile(process.execPath, command, { timeout }, (error, stdout, stderr) => {
-      if (error === null) resolve(stdout);
-      else {
-        const said = `${stdout}${stderr}`.trim() || error.message;
-        reject(new Error(`keelson ${args.join(' ')}: ${said}`));
-      }
-    });
+    execFile(
+      process.execPath,
+      command,
+      { timeout: TIMEOUT_MS, ...limits },
+      (error, stdout, stderr) => {
+        if (error === null) resolve(stdout);
+        else {
+          const said = `${stdout}${stderr}`.trim() || error.message;
+          reject(new Error(`keelson ${args.join(' ')}: ${said}`));
+        }
+      },
+    );
   });
 }
 
 /** Retries a command for up to `RETRY_TIMEOUT_MS`, since other faults may block it. */
-export async function insistOnKeelson(args: readonly string[], timeout?: number): Promise<string> {
+export async function insistOnKeelson(
+  args: readonly string[],
+  limits: Limits = {},
+): Promise<string> {
   const deadlineMs = performance.now() + RETRY_TIMEOUT_MS;
   for (;;) {
     try {
-      return await runKeelson(args, timeout);
+      return await runKeelson(args, limits);
     } catch (error) {
+      limits.signal?.throwIfAborted();
       if (performance.now() > deadlineMs) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));

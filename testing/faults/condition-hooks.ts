@@ -1,20 +1,13 @@
 /**
- * Preloaded into each cluster process (`node --require`), without keelson's knowledge. It offsets
- * the wall clock, pauses threads, and delays or fails syncs of the log, as the process's conditions
- * file currently says (`conditions.ts`). It also gives a replica its thresholds, and records the
- * marks that it reaches. It needs neither root nor a compiler.
+ * Runs in each cluster process (`node --require`), without keelson's knowledge. It offsets the wall
+ * clock, and delays or fails syncs of the log, as the process's conditions file currently says
+ * (`conditions.ts`). It needs neither root nor a compiler.
  */
 import fs from 'node:fs';
 import threads, { type WorkerOptions } from 'node:worker_threads';
-import type { Harness } from '../../runtime/replica/harness';
-import type { StoreTuning } from '../../store/tuning';
-import type { Conditions } from './conditions';
-import { installPauses } from '../../cluster-test/fault-injection/harness/preemption/script-pauses';
+import { CONDITIONS_VARIABLE, FRESH_MS, type Conditions } from './conditions';
 
-/** Maximum age of the cached conditions. */
-const FRESH_MS = 50;
-
-const path = process.env['KEELSON_CONDITIONS'] ?? '';
+const path = process.env[CONDITIONS_VARIABLE] ?? '';
 let known = read();
 let knownSinceMs = performance.now();
 
@@ -22,7 +15,8 @@ function read(): Conditions {
   return JSON.parse(fs.readFileSync(path, 'utf8')) as Conditions;
 }
 
-function conditions(): Conditions {
+/** The current conditions of this process. */
+export function conditions(): Conditions {
   const nowMs = performance.now();
   if (nowMs - knownSinceMs > FRESH_MS) {
     knownSinceMs = nowMs;
@@ -57,9 +51,11 @@ function hookLog(): void {
     return hasDropped ? length : writeSync(fd, data, offset, length, position);
   };
   const sync = (fd: number): void => {
-    const { syncDelayMs, isSyncFailing } = conditions();
-    if (syncDelayMs > 0) Atomics.wait(neverNotified, 0, 0, syncDelayMs);
-    if (isSyncFailing || hasDropped) {
+    const startMs = performance.now();
+    const leftMs = (): number => startMs + conditions().syncDelayMs - performance.now();
+    // In slices, so that the end of the fault also ends a long delay.
+    while (leftMs() > 0) Atomics.wait(neverNotified, 0, 0, Math.min(leftMs(), FRESH_MS));
+    if (conditions().isSyncFailing || hasDropped) {
       hasDropped = false;
       throw Object.assign(new Error('EIO: i/o error, fdatasync'), { code: 'EIO' });
     }
@@ -69,34 +65,20 @@ function hookLog(): void {
 }
 
 /** The log is written by a worker thread, which would otherwise start without this hook. */
-function hookThreads(): void {
+function hookThreads(preload: string): void {
   const { Worker } = threads;
   class HookedWorker extends Worker {
     constructor(code: string | URL, options: WorkerOptions = {}) {
-      super(code, { ...options, execArgv: ['--require', __filename] });
+      super(code, { ...options, execArgv: ['--require', preload] });
     }
   }
   Object.assign(threads, { Worker: HookedWorker });
 }
 
-/** The file is opened now, because the process may run out of descriptors. */
-function hookStore(): void {
-  const { KEELSON_TUNING: tuning, KEELSON_MARKS: marks } = process.env;
-  if (tuning === undefined || marks === undefined) return;
-  const file = fs.openSync(marks, 'a');
-  const reached = new Set<string>();
-  const onMark = (name: string): void => {
-    if (reached.has(name)) return;
-    reached.add(name);
-    fs.writeSync(file, `${name}\n`);
-  };
-  const harness: Harness = { tuning: JSON.parse(tuning) as Partial<StoreTuning>, onMark };
-  Reflect.set(globalThis, Symbol.for('keelson.harness'), harness);
+/** Installs the hooks of this thread. `preload` is the calling file, which new threads load too. */
+export function hookConditions(preload: string): void {
+  if (threads.isMainThread) {
+    hookClock();
+    hookThreads(preload);
+  } else hookLog();
 }
-
-installPauses(() => conditions().pauseSeed);
-if (threads.isMainThread) {
-  hookClock();
-  hookThreads();
-  hookStore();
-} else hookLog();

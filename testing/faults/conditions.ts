@@ -1,11 +1,14 @@
 /**
  * Faults injected inside a cluster process. The harness writes them to a small file, which the hook
- * in the process (`member-hook.ts`) reads.
+ * in the process (`condition-hooks.ts`) reads.
  */
 import { renameSync, writeFileSync } from 'node:fs';
 
 /** The environment variable that names a process's file. */
 export const CONDITIONS_VARIABLE = 'KEELSON_CONDITIONS';
+
+/** A process reads the file again when what it knows is older than this. */
+export const FRESH_MS = 50;
 
 /** The contents of the file. */
 export interface Conditions {
@@ -26,6 +29,19 @@ export const SOUND: Conditions = {
   isSyncFailing: false,
   pauseSeed: 0,
 };
+
+/** The conditions under several faults at once. Offsets and delays add up. */
+export function combined(changes: readonly Partial<Conditions>[]): Conditions {
+  return changes.reduce<Conditions>(
+    (sum, { clockOffsetMs = 0, syncDelayMs = 0, isSyncFailing = false, pauseSeed }) => ({
+      clockOffsetMs: sum.clockOffsetMs + clockOffsetMs,
+      syncDelayMs: sum.syncDelayMs + syncDelayMs,
+      isSyncFailing: sum.isSyncFailing || isSyncFailing,
+      pauseSeed: pauseSeed ?? sum.pauseSeed,
+    }),
+    SOUND,
+  );
+}
 
 /** Replaces the file atomically, so that a process never reads half of it. */
 export function writeConditions(path: string, conditions: Conditions): void {

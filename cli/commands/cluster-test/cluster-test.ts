@@ -6,7 +6,7 @@ import { CommandError } from '../../../base/failure';
 import { packageRoot } from '../../../base/node/package-info';
 import { renderTable } from '../../../base/table';
 import { CATALOGUE, faultsOf } from '../../../cluster-test/fault-injection/faults/catalogue';
-import type { Fault } from '../../../testing/faults/table/fault';
+import type { Fault } from '../../../cluster-test/fault-injection/faults/fault';
 import type { TestClusterOptions } from '../../../cluster-test/fault-injection/harness/test-cluster';
 import type { WorkloadsOptions } from '../../../cluster-test/fault-injection/load';
 import { runCampaign } from '../../../cluster-test/fault-injection/power/campaign';

@@ -1,4 +1,5 @@
 /** The faults that the demo's keys inject into members. */
+import { bothWays } from '../../../testing/faults/cuts';
 import type { TestCluster } from '../harness/test-cluster';
 
 /** The active fault of a member. */
@@ -30,12 +31,8 @@ export class MemberControls {
   }
 
   cut(name: string): void {
-    const others = this.#cluster.replicas.filter((other) => other !== name);
-    const ways = others.flatMap((other) => [
-      { from: name, to: other },
-      { from: other, to: name },
-    ]);
-    this.#hurt(name, 'isolated', this.#cluster.links.impose(ways, { isHeld: true }));
+    const { cuts, replicas } = this.#cluster;
+    this.#hurt(name, 'isolated', cuts.add(bothWays([name], replicas)));
   }
 
   heal(name: string): void {

@@ -1,26 +1,33 @@
 /** The catalogue of faults, and their selection by name on the command line. */
+import type { FaultName } from '../../../testing/faults/injection';
+import { sharedFault } from '../../../testing/faults/table/table';
+import { BACKUP_FAULT } from './backup-fault';
 import { CATCH_UP_FAULTS } from './catch-up-faults';
 import { CHORE_FAULTS } from './chores/chore-faults';
-import { CLOCK_FAULTS } from '../../../testing/faults/table/clock-faults';
-import { DISK_FAULTS } from '../../../testing/faults/table/disk-faults';
-import type { Fault } from '../../../testing/faults/table/fault';
-import { LINK_FAULTS } from '../../../testing/faults/table/link-faults';
-import { MEMBER_FAULTS } from '../../../testing/faults/table/member-faults';
-import { POWER_FAULTS } from '../../../testing/faults/table/power-faults';
+import type { Fault } from './fault';
+import { LOSSES } from './loss-faults';
 import { PRESSURE_FAULTS } from './pressure-faults';
-import { PROCESS_FAULTS } from '../../../testing/faults/table/process-faults';
 
-/** In the order in which `--help` lists them. */
+function shared(...names: readonly FaultName[]): readonly Fault[] {
+  return names.map(sharedFault);
+}
+
+/** In the order in which `--help` lists them. A seed's schedule depends on that order. */
 export const CATALOGUE: readonly Fault[] = [
-  ...PROCESS_FAULTS,
+  ...shared('kill-leader', 'kill-follower', 'kill-majority', 'kill-all', 'stop-leader', 'stop-all'),
+  ...shared('pause-leader', 'pause-follower', 'restart-each', 'kill-apiserver', 'lose-supervisor'),
   CATCH_UP_FAULTS.fallBehind,
-  ...POWER_FAULTS,
-  ...LINK_FAULTS,
-  ...DISK_FAULTS,
+  ...shared('power-cut', 'power-cut-one', 'cut-at-election'),
+  ...shared('isolate-leader', 'split', 'shatter', 'deafen-leader', 'mute-leader', 'wake-deposed'),
+  ...shared('bridge', 'isolate-apiserver', 'flap', 'delay', 'throttle', 'reset', 'half-open'),
+  ...shared('slow-disk', 'broken-disk', 'slow-state', 'broken-state'),
+  ...LOSSES,
   CATCH_UP_FAULTS.rebuildState,
-  ...CLOCK_FAULTS,
-  ...MEMBER_FAULTS,
+  ...shared('move-clock', 'move-clocks'),
+  ...shared('transfer', 'replace-member', 'grow-and-shrink'),
+  BACKUP_FAULT,
   ...PRESSURE_FAULTS,
+  ...shared('no-space'),
   ...CHORE_FAULTS,
 ];
 

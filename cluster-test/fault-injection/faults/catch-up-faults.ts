@@ -8,7 +8,8 @@ import { catchUp, snapshotsOf } from '../harness/catch-up';
 import type { TestCluster } from '../harness/test-cluster';
 import { pause } from '../load/notebook';
 import { SteadyWrites } from '../load/steady-writes';
-import type { Fault, Ongoing, Scene } from '../../../testing/faults/table/fault';
+import type { Ongoing } from '../../../testing/faults/table/fault';
+import type { Fault, Scene } from './fault';
 import { followerOf } from '../../../testing/faults/table/victims';
 
 const MIB = 1024 * 1024;

@@ -94,7 +94,9 @@ export class Player {
       const count = (what: string, more = 1): void => {
         this.counts[what] = (this.counts[what] ?? 0) + more;
       };
-      const ongoing = await inTime(fault.begin({ cluster, observer, workloads, random, count }));
+      const leader = (): string | undefined => observer.leader?.name;
+      const scene = { cluster, observer, workloads, random, count, leader, given: {} };
+      const ongoing = await inTime(fault.begin(scene));
       const note = this.#note({ name, group, ...told(ongoing), startMs, endMs: Infinity });
       await this.#pause(forMs);
       await inTime(ongoing.heal()).catch((error: unknown) => {

@@ -1,10 +1,10 @@
-/** Shortages of CPU time, capacity, descriptors and space. No process may exit because of one. */
+/** Shortages of CPU time, capacity and descriptors. No process may exit because of one. */
 import { openFilesLimit } from '../../../base/node';
 import { flood } from '../load/connection-flood';
 import { pause } from '../load/notebook';
-import { NEEDS_DISKS } from '../../../testing/faults/table/disk-faults';
-import type { Fault, Ongoing, Scene } from '../../../testing/faults/table/fault';
-import { shuffled, someOf } from '../../../testing/faults/table/victims';
+import type { Ongoing } from '../../../testing/faults/table/fault';
+import type { Fault, Scene } from './fault';
+import { shuffled } from '../../../testing/faults/table/victims';
 
 const group = 'pressure';
 /** The usual soft limit on descriptors, and enough connections to exceed it. */
@@ -14,7 +14,6 @@ const FLOODED_MAX = 3;
 /** Between two freezes of some process, and the length of one. */
 const THAWED_MS_MAX = 400;
 const FROZEN_MS_MAX = 60;
-const MIB = 1024 * 1024;
 
 /** Stops one process after another for a moment, until `signal` aborts. */
 async function freezeAtRandom({ cluster, random }: Scene, signal: AbortSignal): Promise<void> {
@@ -30,13 +29,13 @@ async function freezeAtRandom({ cluster, random }: Scene, signal: AbortSignal): 
 function preempt(scene: Scene): Ongoing {
   const { cluster, random } = scene;
   const stop = new AbortController();
-  cluster.preempt(1 + random.below(2 ** 31));
+  const lift = cluster.preempt(1 + random.below(2 ** 31));
   const freezing = freezeAtRandom(scene, stop.signal);
   // `heal` awaits it; it must not be an unhandled rejection before that.
   freezing.catch(() => undefined);
   const heal = (): Promise<void> => {
     stop.abort();
-    cluster.preempt(0);
+    lift();
     return freezing;
   };
   return { what: 'all threads and processes pause at random', targets: cluster.names, heal };
@@ -52,18 +51,6 @@ function exhaustDescriptors({ cluster, random }: Scene): Ongoing {
   const floods = targets.map((name) => flood(cluster.endpointOf(name), CONNECTIONS));
   const what = `${CONNECTIONS} connections each to ${targets.join(', ')}`;
   return { what, targets, heal: () => Promise.all(floods.map((close) => close())) };
-}
-
-function exhaustSpace(scene: Scene): Ongoing {
-  const { cluster, random } = scene;
-  const targets = someOf(scene, 1 + random.below(cluster.replicas.length));
-  const freeMib = random.pick([0, 0, 1, 8]);
-  const limit = (freeBytes: number | undefined): void => {
-    for (const name of targets) cluster.disks?.limitSpace(name, freeBytes);
-  };
-  limit(freeMib * MIB);
-  const what = `${freeMib} MiB left on the disks of ${targets.join(', ')}`;
-  return { what, targets, heal: () => limit(undefined) };
 }
 
 /** The faults of the `pressure` group. */
@@ -96,13 +83,5 @@ export const PRESSURE_FAULTS: readonly Fault[] = [
     obstacle: () =>
       floodedMax() < 1 ? `it needs ulimit -n ${CONNECTIONS + OPEN_FILES_MAX}` : undefined,
     begin: exhaustDescriptors,
-  },
-  {
-    name: 'no-space',
-    group,
-    lastsMs: [3_000, 20_000],
-    ...NEEDS_DISKS,
-    summary: 'the simulated disks of some or all replicas are full',
-    begin: exhaustSpace,
   },
 ];

@@ -1,7 +1,7 @@
 /** The faults of a run as data, drawn from a seed, so that they can be printed and replayed. */
 import { SeededRandom } from '../../../base/ports/random';
 import { drawBetween } from '../harness/draw-between';
-import type { Fault } from '../../../testing/faults/table/fault';
+import type { Fault } from './fault';
 
 /** A scheduled fault. Its target is chosen when it starts, since roles are unknown until then. */
 export interface PlannedFault {

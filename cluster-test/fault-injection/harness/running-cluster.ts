@@ -32,7 +32,7 @@ export interface RunningCluster {
   /** The `--data-dir` for `keelson kv`, `status` and `member`. */
   readonly dataDir: string;
   /** All API servers, including any that are currently down. */
-  readonly apiServers: readonly ApiServerPlace[];
+  readonly apiServerPlaces: readonly ApiServerPlace[];
   readonly admin: AdminIdentity;
   /** Whether a fault is pausing all processes at random, which slows them down severalfold. */
   readonly isPreempted: boolean;

@@ -1,35 +1,27 @@
 /**
- * The cluster of `keelson up`, prepared for the faults of the cluster test: each process has a
- * preloaded hook, and reaches the others through the harness's links. All keelson commands work on
- * its directory.
+ * The faulty cluster as the cluster test runs it. Its supervisor restarts what exits, and it adds
+ * what the workloads and the checkers need: fixed API ports, thresholds, and a record of exits.
  */
 import { connect, type ClientHttp2Session } from 'node:http2';
-import { join } from 'node:path';
 import { reserveAddress } from '../../../base/test-support/free-ports';
-import { RealClock, systemRandom } from '../../../base/node';
+import { systemRandom } from '../../../base/node';
 import { builtPath } from '../../../base/node/package-info';
-import { delay } from '../../../base/ports/clock';
-import type { Cluster } from '../../../supervisor/cluster';
-import { apiServerNames, apiUrl, LOCAL_DEFAULTS } from '../../../setup/settings/cluster-options';
+import { apiUrl, LOCAL_DEFAULTS } from '../../../setup/settings/cluster-options';
 import { prepareCluster } from '../../../supervisor/start-cluster';
-import { dataPaths, makePrivateDirectory } from '../../../setup/data-dir/data-directory';
+import { dataPaths } from '../../../setup/data-dir/data-directory';
+import { FaultyCluster, type ClusterParts } from '../../../testing/faults/faulty-cluster';
 import { Guard } from '../../../testing/faults/guard';
-import { routedNodeArgs, Routes } from '../../../testing/faults/routes';
-import type { NamedMember } from '../../../setup/settings/options';
+import type { Lift } from '../../../testing/faults/layers';
+import { routedNodeArgs } from '../../../testing/faults/routes';
 import { pkiPaths, readPem } from '../../../setup/pki/pki';
 import type { PROFILES } from '../../../runtime/replica/start-replica';
-import { openStoreAccess, type StoreAccess } from '../../../setup/connect/store-access';
 import type {
   ChildEnd,
   ChildEvents,
   ChildSpec,
   RunningChild,
 } from '../../../supervisor/children/child-process';
-import type { SupervisedChild } from '../../../supervisor/children/supervised-child';
 import type { StoreTuning } from '../../../store/tuning';
-import { createKvClient, type AbortableKvClient } from '../../../store/wire';
-import { CONDITIONS_VARIABLE, SOUND, writeConditions, type Conditions } from '../../../testing/faults/conditions';
-import { ReplicaDisks } from '../../../testing/faults/disk/replica-disks';
 import { withOpenFilesMax } from './open-files-max';
 import { NativePauses } from './preemption/native-pauses';
 import type { AdminIdentity, ApiServerPlace, RunningCluster, TlsEndpoint } from './running-cluster';
@@ -64,8 +56,7 @@ export interface OwnEnd {
   readonly how: string;
 }
 
-const LOOK_MS = 50;
-const hookPath = (): string => builtPath('testing/faults/condition-hooks.ts');
+const hookPath = (): string => builtPath('cluster-test/fault-injection/harness/member-hook.ts');
 /** A constant delay, so that a replica is back soon after its disk is repaired. */
 const BACKOFF = { firstMs: 300, maxMs: 300 };
 /** The checker must know every write to the PodDisruptionBudgets that a workload uses. */
@@ -76,14 +67,10 @@ const CONTROLLERS = ['*', '-disruption-budgets'];
  */
 const NO_ADMISSION_LEASE = '--apiserver-count=1';
 
-/** A running cluster, with the controls that faults use. */
-export class TestCluster implements RunningCluster {
-  readonly dataDir: string;
-  readonly links = new ThreadedLinks();
+/** A running cluster of the cluster test. */
+export class TestCluster extends FaultyCluster<ThreadedLinks> implements RunningCluster {
   readonly ownEnds: OwnEnd[] = [];
   readonly admin: AdminIdentity;
-  /** Set if `hasDisks` was given. */
-  readonly disks: ReplicaDisks | undefined;
   /** The replicas whose WAL a fault has damaged. */
   readonly damagedLogs = new Set<string>();
   /** The replicas that were ready, have exited with code 0, and have not started again. */
@@ -96,39 +83,23 @@ export class TestCluster implements RunningCluster {
   readonly tuning: StoreTuning | undefined;
   readonly #nativePauses: NativePauses | undefined;
   readonly #openFilesMax: number | undefined;
-  readonly #cluster: Cluster;
-  readonly #access: StoreAccess;
-  readonly #routes: Routes;
-  readonly #guard = new Guard();
   readonly #random = systemRandom().random;
-  readonly #clock = new RealClock();
   readonly #lastRuns = new Map<string, RunningChild>();
-  readonly #conditions = new Map<string, Conditions>();
   /** By name. Port 0 would yield ports that the system may reassign while a server is down. */
   readonly #apiAddresses = new Map<string, string>();
-  #lastReplica: number;
 
-  private constructor(options: TestClusterOptions, cluster: Cluster) {
-    const { root, pki } = dataPaths(options.dataDir);
-    const { apiAuthority, admin } = pkiPaths(pki);
-    this.dataDir = root;
+  private constructor(parts: ClusterParts<ThreadedLinks>, options: TestClusterOptions) {
+    super(parts);
+    const { apiAuthority, admin } = pkiPaths(dataPaths(this.dataDir).pki);
     this.admin = {
       ca: readPem(apiAuthority.certificate),
       cert: readPem(admin.certificate),
       key: readPem(admin.key),
     };
-    this.#cluster = cluster;
-    this.#access = openStoreAccess({ dataDir: root });
-    this.#routes = new Routes(root, this.links);
-    this.#lastReplica = options.replicas;
-    if (options.isTemporary === true) this.#guard.temporary(root);
-    makePrivateDirectory(join(root, 'conditions'));
-    this.storeHook = new StoreHook(join(root, 'conditions'));
+    if (options.isTemporary === true) this.guard.temporary(this.dataDir);
+    this.storeHook = new StoreHook(this.folder);
     this.tuning = options.tuning;
-    if (options.hasDisks === true) this.disks = new ReplicaDisks(join(root, 'conditions'));
-    if (options.hasNativePauses === true) {
-      this.#nativePauses = new NativePauses(join(root, 'conditions'));
-    }
+    if (options.hasNativePauses === true) this.#nativePauses = new NativePauses(this.folder);
     this.#openFilesMax = options.openFilesMax;
   }
 
@@ -136,20 +107,21 @@ export class TestCluster implements RunningCluster {
   static async start(options: TestClusterOptions): Promise<TestCluster> {
     const { dataDir, replicas, apiServers: apiservers, profile } = options;
     const settings = { ...LOCAL_DEFAULTS, dataDir, replicas, apiservers, controllers: CONTROLLERS };
-    const prepared = await prepareCluster(settings, {
+    const supervised = await prepareCluster(settings, {
       profile,
       nodeArgs: ['--enable-source-maps', '--require', hookPath(), ...routedNodeArgs()],
       backoff: BACKOFF,
-      start: (spec, events) => cluster.#startChild(spec, events),
+      start: (spec, events) => cluster.startChild(spec, events),
       onCrash: (name, how) => void cluster.ownEnds.push({ name, how, atMs: performance.now() }),
     });
-    const cluster: TestCluster = new TestCluster(options, prepared);
+    const parts = { supervised, options: settings, guard: new Guard(), links: new ThreadedLinks() };
+    const cluster: TestCluster = new TestCluster(parts, options);
     try {
-      for (const name of apiServerNames(settings)) {
+      for (const name of cluster.apiServers) {
         cluster.#apiAddresses.set(name, await reserveAddress());
       }
-      await cluster.#routes.connect(cluster.names, prepared.members);
-      await prepared.start();
+      if (options.hasDisks === true) await cluster.simulateDisks();
+      await cluster.start();
     } catch (error) {
       await cluster.destroy();
       throw error;
@@ -157,29 +129,8 @@ export class TestCluster implements RunningCluster {
     return cluster;
   }
 
-  get apiServers(): readonly ApiServerPlace[] {
+  get apiServerPlaces(): readonly ApiServerPlace[] {
     return [...this.#apiAddresses].map(([name, address]) => ({ name, url: apiUrl(address) }));
-  }
-
-  get replicas(): readonly string[] {
-    return this.#cluster.members.map(({ name }) => name);
-  }
-
-  /** The replicas and the API servers. */
-  get names(): readonly string[] {
-    return [...this.replicas, ...this.#apiAddresses.keys()];
-  }
-
-  storeClient({ replica }: { readonly replica?: string } = {}): AbortableKvClient {
-    const { members } = this.#cluster;
-    const chosen = members.filter(({ name }) => replica === undefined || name === replica);
-    return createKvClient({
-      network: this.#access.network,
-      clock: this.#clock,
-      random: this.#random.fork(`client ${this.#random.unit()}`),
-      endpoints: chosen.map(({ address }) => address),
-      followsMembers: replica === undefined,
-    });
   }
 
   etcdSession(): ClientHttp2Session {
@@ -189,102 +140,61 @@ export class TestCluster implements RunningCluster {
 
   /** How to connect to a replica or an API server. */
   endpointOf(name: string): TlsEndpoint {
-    const member = this.#cluster.members.find((each) => each.name === name);
+    const member = this.supervised.members.find((each) => each.name === name);
     if (member === undefined) {
       return { url: apiUrl(this.#apiAddresses.get(name) ?? ''), tls: this.admin };
     }
-    const { identity, peerName: servername } = this.#access.tls ?? {};
+    const { identity, peerName: servername } = this.access.tls ?? {};
     const tls = { ca: identity?.authority, cert: identity?.certificate, key: identity?.key };
     return { url: `https://${member.address}`, tls: { ...tls, servername } };
   }
 
-  /** The process of a replica or an API server. */
-  process(name: string): SupervisedChild {
-    const child = this.#cluster.child(name);
-    if (child === undefined) throw new Error(`Cannot find ${name} in the cluster`);
-    return child;
-  }
-
   /** Signals a process if it runs, unless a fault has paused it: that pause must stay in force. */
   signal(name: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
-    if (this.#cluster.child(name)?.isPaused !== true) this.#lastRuns.get(name)?.kill(signal);
+    if (this.supervised.child(name)?.isPaused !== true) this.#lastRuns.get(name)?.kill(signal);
   }
 
-  /** Where a replica keeps its data. */
-  directoryOf(replica: string): string {
-    return dataPaths(this.dataDir).member(replica);
-  }
-
-  /** Updates the faults that the hook injects inside a process. */
-  afflict(name: string, change: Partial<Conditions>): void {
-    const conditions = { ...SOUND, ...this.#conditions.get(name), ...change };
-    this.#conditions.set(name, conditions);
-    writeConditions(this.#conditionsFile(name), conditions);
-  }
-
-  /** Starts random pauses in all threads of all processes, or ends them with the seed 0. */
-  preempt(pauseSeed: number): void {
-    this.isPreempted = pauseSeed !== 0;
+  /** Starts random pauses in all threads of all processes. */
+  preempt(pauseSeed: number): Lift {
+    this.isPreempted = true;
     this.#nativePauses?.setSeed(pauseSeed);
-    for (const name of this.names) this.afflict(name, { pauseSeed });
-  }
-
-  /** Allocates a name and an address for a new replica, and opens the links to and from it. */
-  async prepareReplica(): Promise<NamedMember> {
-    const name = `replica-${++this.#lastReplica}`;
-    const replica = { name, address: await reserveAddress() };
-    await this.#routes.connect([name], this.#cluster.members);
-    await this.#routes.connect(this.names, [replica]);
-    return replica;
-  }
-
-  /** Resolves when the process of a removed member has exited, and closes its links. */
-  async left(replica: string): Promise<void> {
-    while (this.#cluster.child(replica) !== undefined) await delay(this.#clock, LOOK_MS);
-    this.links.closeTo(replica);
-    this.disks?.detach(replica);
+    const lift = this.conditions.impose(this.names, { pauseSeed });
+    return () => {
+      this.isPreempted = false;
+      this.#nativePauses?.setSeed(0);
+      lift();
+    };
   }
 
   /** Registers a mount, to be unmounted when the cluster ends. */
   noteMount(path: string): void {
-    this.#guard.mounted(path);
+    this.guard.mounted(path);
   }
 
   /** Starts a process that is no part of the cluster, but has its hook and ends with it. */
   startBeside(spec: ChildSpec, events: ChildEvents): RunningChild {
-    this.afflict(spec.name, SOUND);
-    const env = { ...spec.env, [CONDITIONS_VARIABLE]: this.#conditionsFile(spec.name) };
+    const env = { ...spec.env, ...this.conditions.prepare(spec.name) };
     const args = (): string[] => ['--require', hookPath(), ...spec.args()];
-    return this.#guard.startChild({ ...spec, env, args }, events);
+    return this.guard.startChild({ ...spec, env, args }, events);
   }
 
   /** Kills all processes, in any state. The directory stays unless it is temporary. */
   async destroy(): Promise<void> {
-    this.#cluster.kill();
-    await this.#cluster.close();
-    this.links.close();
-    this.disks?.close();
-    await this.#guard.release();
+    await this.close();
+    await this.guard.release();
   }
 
-  #startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
+  protected override startChild(spec: ChildSpec, events: ChildEvents): RunningChild {
     const { name, role } = spec;
-    if (!this.#conditions.has(name)) this.afflict(name, SOUND);
     const address = this.#apiAddresses.get(name);
     const flags = address === undefined ? [] : [`--listen=${address}`, NO_ADMISSION_LEASE];
-    const pauses = this.#nativePauses?.environment;
-    const disk = role === 'replica' ? this.disks?.prepare(name, this.directoryOf(name)) : undefined;
-    const libraries = [pauses?.['LD_PRELOAD'], disk?.['LD_PRELOAD']].filter(Boolean);
     const env = {
       ...spec.env,
-      ...pauses,
-      ...disk,
+      ...this.#nativePauses?.environment,
       ...(role === 'replica' && this.storeHook.environment(this.tuning)),
-      ...(libraries.length > 0 && { LD_PRELOAD: libraries.join(':') }),
-      [CONDITIONS_VARIABLE]: this.#conditionsFile(name),
     };
     const hooked = { ...spec, env, args: () => [...spec.args(), ...flags] };
-    const running = this.#guard.startChild(
+    const running = super.startChild(
       withOpenFilesMax(hooked, this.#openFilesMax),
       role === 'replica' ? this.#notingCleanStop(name, events) : events,
     );
@@ -308,9 +218,5 @@ export class TestCluster implements RunningCluster {
       events.onEnd(end);
     };
     return { ...events, onReady, onEnd };
-  }
-
-  #conditionsFile(name: string): string {
-    return join(this.dataDir, 'conditions', `${name}.json`);
   }
 }

@@ -6,11 +6,12 @@
 import { Worker } from 'node:worker_threads';
 import { builtPath } from '../../../base/node/package-info';
 import type { LinkOrder, OpenedWay } from './link-thread';
-import type { Direction, Links } from '../../../testing/faults/links';
+import type { MemberLinks } from '../../../testing/faults/faulty-cluster';
+import type { Direction } from '../../../testing/faults/links';
 import type { Flow } from '../../../testing/faults/relay';
 
 /** Like `Links`, but calls take effect asynchronously, in order. */
-export class ThreadedLinks implements Pick<Links, keyof Links> {
+export class ThreadedLinks implements MemberLinks {
   readonly #thread = new Worker(builtPath('cluster-test/fault-injection/harness/link-thread.ts'));
   readonly #opening = new Map<number, (port: number) => void>();
   #lastId = 0;

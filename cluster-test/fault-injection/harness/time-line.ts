@@ -3,10 +3,10 @@
  * harness's process, as in histories.
  */
 import type { MemberStatus } from '../../../store';
+import type { FaultGroup as SharedGroup } from '../../../testing/faults/injection';
 
 /** The groups of the fault catalogue. */
-export type FaultGroup =
-  'processes' | 'links' | 'disks' | 'clocks' | 'members' | 'pressure' | 'chores';
+export type FaultGroup = SharedGroup | 'chores';
 
 /** A fault from injection to healing. */
 export interface FaultSpan {

@@ -45,7 +45,7 @@ export class ApiConnection {
     this.#cluster = cluster;
     this.#random = random;
     this.#agent = new Agent({ ...cluster.admin, keepAlive: true, maxSockets: 1 });
-    this.#url = cluster.apiServers.find(({ name }) => name === server)?.url ?? this.#choose();
+    this.#url = cluster.apiServerPlaces.find(({ name }) => name === server)?.url ?? this.#choose();
   }
 
   async send(method: string, path: string, body?: object): Promise<ApiAnswer> {
@@ -81,7 +81,7 @@ export class ApiConnection {
   }
 
   #choose(): string {
-    return this.#random.pick(this.#cluster.apiServers).url;
+    return this.#random.pick(this.#cluster.apiServerPlaces).url;
   }
 
   async #exchange(method: string, path: string, value?: object): Promise<[number, string]> {

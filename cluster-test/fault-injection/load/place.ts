@@ -91,7 +91,7 @@ export class Place implements Workplace {
         await insist(`${replica} responds`, () => client.read('/load/registers/1'));
         await client.read('', { freshness: 'final' });
       }
-      for (const { name } of this.#cluster.apiServers) {
+      for (const { name } of this.#cluster.apiServerPlaces) {
         const client = this.api(`${name}, at the end`, CONFIG_MAPS, name);
         await insist(`${name} responds`, () => client.list());
         await client.list({ freshness: 'final' });

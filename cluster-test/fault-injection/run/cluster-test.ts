@@ -9,7 +9,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import type { StoreTuning } from '../../../store/tuning';
 import { judge } from '../check/judge';
 import type { Breach, Verdict } from '../check/verdict';
-import type { Fault } from '../../../testing/faults/table/fault';
+import type { Fault } from '../faults/fault';
 import { Player } from '../faults/player';
 import { describePlanned, drawSchedule, type PlannedFault } from '../faults/schedule';
 import { Observer } from '../harness/observer';

@@ -11,14 +11,14 @@ export async function checkDisks(
 ): Promise<readonly Breach[]> {
   const stop = (names: readonly string[]): Promise<unknown> =>
     Promise.all(names.map((name) => cluster.process(name).stop()));
-  await stop(cluster.apiServers.map(({ name }) => name));
+  await stop(cluster.apiServers);
   await stop(cluster.replicas);
   // The scrubber may not have reached a flipped bit yet.
   const rotten = faults.flatMap(({ name, targets }) => (name === 'rot-state' ? targets : []));
   const sound = cluster.replicas.filter((name) => !rotten.includes(name));
   const checks = sound.map(async (name): Promise<readonly Breach[]> => {
     try {
-      await runKeelson(['verify', cluster.directoryOf(name)], READING_TIMEOUT_MS);
+      await runKeelson(['verify', cluster.directoryOf(name)], { timeout: READING_TIMEOUT_MS });
       return [];
     } catch (error) {
       const what = (error as Error).message;

@@ -32,6 +32,9 @@ export function withApi(store: StoreCluster, session: Session, api: ApiInfo): Cl
     ...store,
     ...clients.add('keelson-admin', api.admin),
     ...control,
+    get replicas() {
+      return store.replicas;
+    },
     apiservers: api.servers.map(({ name }) => name),
     // The thread gives every link of such a cluster a kubeconfig.
     link: store.link.bind(store) as Cluster['link'],

@@ -32,11 +32,11 @@ export class LiveServer implements ControlCalls {
   }
 
   /** Runs a fault or a repair. Calls leave `victim` before it starts, so none meets a reset. */
-  async during(change: () => Promise<unknown>, victim = ''): Promise<void> {
+  async during<Result>(change: () => Promise<Result>, victim = ''): Promise<Result> {
     this.#leaving.push(victim);
     this.#choose();
     try {
-      await change();
+      return await change();
     } finally {
       // This fails only once the cluster is stopped.
       this.#live = await this.#askLive().catch(() => []);

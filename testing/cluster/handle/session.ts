@@ -8,6 +8,8 @@ export class Session {
   readonly thread: KitThread<ClusterHost>;
   /** Undefined without API servers. */
   live: LiveServer | undefined;
+  /** As the last fault or repair has left them. */
+  replicas: readonly string[] = [];
   readonly #cleanups: (() => unknown)[] = [];
   readonly #clients: AsyncDisposable[] = [];
   #stopping: Promise<void> | undefined;
@@ -27,8 +29,13 @@ export class Session {
   };
 
   /** Runs a fault or a repair. The handle's own calls leave `victim` first. */
-  async during(change: () => Promise<unknown>, victim?: string): Promise<void> {
-    await (this.live?.during(change, victim) ?? change());
+  async during<Result>(change: () => Promise<Result>, victim?: string): Promise<Result> {
+    try {
+      return await (this.live?.during(change, victim) ?? change());
+    } finally {
+      // This fails only once the cluster is stopped.
+      this.replicas = await this.thread.call('replicas').catch(() => this.replicas);
+    }
   }
 
   /** Closes a client at the stop, before the processes end. */

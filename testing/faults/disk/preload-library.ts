@@ -7,7 +7,7 @@
  * most one operation lacks its record after a SIGKILL, and the control file names it.
  * `journal.ts` reads the records, and `control-file.ts` mirrors `struct control`.
  */
-import { compileShared } from './c-compiler';
+import { compileBeside, compileShared } from './c-compiler';
 
 const SOURCE = String.raw`
 #define _GNU_SOURCE
@@ -390,4 +390,9 @@ LARGE(open); LARGE(fopen); LARGE(pwrite); LARGE(pwritev); LARGE(ftruncate); LARG
 /** Compiles the library to `path`. Returns why that is impossible here, or undefined. */
 export function compileLibrary(path: string): string | undefined {
   return compileShared(SOURCE, path);
+}
+
+/** Like {@link compileLibrary}, for a thread that must not block. */
+export function compileLibraryBeside(path: string): Promise<string | undefined> {
+  return compileBeside(SOURCE, path);
 }

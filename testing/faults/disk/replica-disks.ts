@@ -1,9 +1,10 @@
 /** Puts each replica of a test cluster on a `VolatileDisk`. */
 import { join } from 'node:path';
 import type { Random } from '../../../base/ports/random';
+import { Layers, type Lift } from '../layers';
 import type { SyncTrouble } from './control-file';
 import type { Severity } from './file-model';
-import { compileLibrary } from './preload-library';
+import { compileLibraryBeside } from './preload-library';
 import { VolatileDisk } from './volatile-disk';
 
 const FOLLOW_MS = 1_000;
@@ -19,12 +20,29 @@ export class ReplicaDisks {
   readonly #disks = new Map<string, VolatileDisk>();
   readonly #detached = new Set<string>();
   readonly #timer: NodeJS.Timeout;
+  readonly #troubles = new Layers<Partial<SyncTrouble>>((replica) => {
+    const troubles = this.#troubles.of(replica);
+    this.#disks.get(replica)?.control.trouble({
+      delayMs: troubles.reduce((sum, { delayMs = 0 }) => sum + delayMs, 0),
+      isFailing: troubles.some(({ isFailing }) => isFailing === true),
+    });
+  });
+  readonly #limits = new Layers<number>((replica) => {
+    const limits = this.#limits.of(replica);
+    const freeBytes = limits.length === 0 ? undefined : Math.min(...limits);
+    this.#disks.get(replica)?.control.limitSpace(freeBytes);
+  });
 
   /** Compiles the library into `directory`, which also holds the journals. */
-  constructor(directory: string) {
+  static async create(directory: string): Promise<ReplicaDisks> {
+    const library = join(directory, 'disk.so');
+    return new ReplicaDisks(directory, library, await compileLibraryBeside(library));
+  }
+
+  private constructor(directory: string, library: string, obstacle: string | undefined) {
     this.#directory = directory;
-    this.#library = join(directory, 'disk.so');
-    this.obstacle = compileLibrary(this.#library);
+    this.#library = library;
+    this.obstacle = obstacle;
     this.#timer = setInterval(() => {
       for (const replica of this.#disks.keys()) this.#attempt(replica, (disk) => disk.follow());
     }, FOLLOW_MS);
@@ -47,14 +65,14 @@ export class ReplicaDisks {
     return new VolatileDisk({ root, records: `${root}.journal`, library: this.#library });
   }
 
-  /** Delays or fails a replica's LevelDB syncs. */
-  trouble(replica: string, trouble: SyncTrouble): void {
-    this.#disks.get(replica)?.control.trouble(trouble);
+  /** Delays or fails the LevelDB syncs of these replicas. Delays add up. */
+  trouble(replicas: readonly string[], trouble: Partial<SyncTrouble>): Lift {
+    return this.#troubles.add(replicas, trouble);
   }
 
-  /** Leaves so much free space on a replica's disk, or lifts the limit. */
-  limitSpace(replica: string, freeBytes: number | undefined): void {
-    this.#disks.get(replica)?.control.limitSpace(freeBytes);
+  /** Leaves so much free space on the disks of these replicas. The lowest limit counts. */
+  limitSpace(replicas: readonly string[], freeBytes: number): Lift {
+    return this.#limits.add(replicas, freeBytes);
   }
 
   /** Cuts the power of a dead replica. Returns a line for each loss. */

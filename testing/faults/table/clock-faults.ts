@@ -1,38 +1,36 @@
 /** Wall clock faults. No decision of the cluster may depend on wall time. */
-import type { Fault, Ongoing, Scene } from './fault';
+import type { NamedFault, Ongoing, Scene } from './fault';
 import { someOf } from './victims';
 
 const HOUR_MS = 3_600_000;
 
-function jump({ cluster, random }: Scene, names: readonly string[]): Ongoing {
-  const clockOffsetMs = Math.round((random.unit() * 2 - 1) * HOUR_MS);
-  for (const name of names) cluster.afflict(name, { clockOffsetMs });
-  const minutes = Math.round(Math.abs(clockOffsetMs) / 60_000);
+function jump({ cluster, given, random }: Scene, names: readonly string[]): Ongoing {
+  const clockOffsetMs = given.offsetMs ?? Math.round((random.unit() * 2 - 1) * HOUR_MS);
+  const sizeMs = Math.abs(clockOffsetMs);
+  const size = sizeMs < 60_000 ? `${sizeMs / 1_000} s` : `${Math.round(sizeMs / 60_000)} min`;
   const way = clockOffsetMs < 0 ? 'slow' : 'fast';
   return {
-    what: `clock of ${names.join(', ')} ${minutes} min ${way}`,
+    what: `clock of ${names.join(', ')} ${size} ${way}`,
     targets: names,
-    heal: () => {
-      for (const name of names) cluster.afflict(name, { clockOffsetMs: 0 });
-    },
+    heal: cluster.conditions.impose(names, { clockOffsetMs }),
   };
 }
 
 /** The faults of the `clocks` group. */
-export const CLOCK_FAULTS: readonly Fault[] = [
+export const CLOCK_FAULTS: readonly NamedFault[] = [
   {
     name: 'move-clock',
+    member: 'any',
+    takes: ['offsetMs'],
     group: 'clocks',
     lastsMs: [1_000, 20_000],
     summary: 'the wall clock of a process jumps by up to an hour, and back',
-    begin: (scene) => {
-      const { apiServers, replicas } = scene.cluster;
-      const names = [...replicas, ...apiServers.map(({ name }) => name)];
-      return jump(scene, [scene.random.pick(names)]);
-    },
+    begin: (scene) => jump(scene, [scene.given.member ?? scene.random.pick(scene.cluster.names)]),
   },
   {
     name: 'move-clocks',
+    forMember: 'move-clock',
+    takes: ['offsetMs'],
     group: 'clocks',
     lastsMs: [1_000, 20_000],
     summary: 'the wall clocks of a majority of the replicas jump together',

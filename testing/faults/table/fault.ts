@@ -1,19 +1,17 @@
 /** The interface of a fault, which is injected into a running cluster and later healed. */
 import type { Random } from '../../../base/ports/random';
-import type { Observer } from '../../../cluster-test/fault-injection/harness/observer';
-import type { TestCluster } from '../../../cluster-test/fault-injection/harness/test-cluster';
-import type { FaultGroup } from '../../../cluster-test/fault-injection/harness/time-line';
-import type { RunningWorkloads } from '../../../cluster-test/fault-injection/load';
+import type { FaultyCluster } from '../faulty-cluster';
+import type { FaultGroup, FaultName, InjectOptions } from '../injection';
 
 /** The context in which a fault is injected. */
 export interface Scene {
-  readonly cluster: TestCluster;
-  readonly observer: Observer;
-  readonly workloads: RunningWorkloads;
+  readonly cluster: FaultyCluster;
+  /** The leader as last seen, which may be slightly stale. */
+  readonly leader: () => string | undefined;
+  /** The member and the magnitudes that are not to be drawn. */
+  readonly given: Omit<InjectOptions, 'seed'>;
   /** Chooses targets and magnitudes. The stream is fixed by the seed and the fault. */
   readonly random: Random;
-  /** Adds to a count of what was checked, which shows that a check had something to judge. */
-  readonly count: (what: string, more?: number) => void;
 }
 
 /** An active fault. */
@@ -21,10 +19,9 @@ export interface Ongoing {
   /** What it did: `replica-2 (leader) killed`. */
   readonly what: string;
   readonly targets: readonly string[];
-  /**
-   * Heals the fault. Once the result is awaited, the cluster only has to catch up. That holds too
-   * if it rejects with a `Violation`.
-   */
+  /** Set if the fault is an action that finishes on its own. */
+  readonly done?: Promise<unknown>;
+  /** Heals the fault. Once the result is awaited, the cluster only has to catch up. */
   readonly heal: () => unknown;
 }
 
@@ -36,15 +33,15 @@ export function underway(
 ): Ongoing {
   // A failure is reported by `heal`, and must not be an unhandled rejection before that.
   done.catch(() => undefined);
-  return { what, targets, heal: () => done };
+  return { what, targets, done, heal: () => done };
 }
 
-/** An entry in the catalogue. */
-export interface Fault {
+/** A row of a table of faults. The cluster test's own rows have a wider scene and more groups. */
+export interface Fault<ItsScene extends Scene = Scene, Group = FaultGroup> {
   /** For example, `kill-leader`. */
   readonly name: string;
-  readonly group: FaultGroup;
-  /** For `--help`. */
+  readonly group: Group;
+  /** For `--help` and the reference. */
   readonly summary: string;
   /** The minimum and maximum duration. */
   readonly lastsMs: readonly [least: number, most: number];
@@ -57,11 +54,22 @@ export interface Fault {
   readonly needsPeers?: boolean;
   /** Set if it uses `cluster.disks`, which slow the replicas down a little. */
   readonly usesDisks?: boolean;
-  /** Set if it calls `cluster.preempt`. */
-  readonly usesNativePauses?: boolean;
-  /** A limit on descriptors. It holds for the whole run, since a process reads it at its start. */
-  readonly openFilesMax?: number;
   /** Why this machine or this cluster does not allow it; undefined if it does. */
-  readonly obstacle?: (cluster: TestCluster) => string | undefined;
-  readonly begin: (scene: Scene) => Ongoing | Promise<Ongoing>;
+  readonly obstacle?: (cluster: ItsScene['cluster']) => string | undefined;
+  readonly begin: (scene: ItsScene) => Ongoing | Promise<Ongoing>;
+}
+
+/** A fault that a test can inject by name. */
+export interface NamedFault extends Fault {
+  readonly name: FaultName;
+  /** What `given.member` may name. Absent if the fault chooses its members itself. */
+  readonly member?: 'replica' | 'apiserver' | 'any';
+  /** The fault that does the same to a given member. */
+  readonly forMember?: FaultName;
+  /** The magnitudes that it reads from `given`. */
+  readonly takes?: readonly Exclude<keyof InjectOptions, 'member' | 'seed'>[];
+  /** Set if it needs more replicas than `needsPeers` implies. */
+  readonly replicasMin?: number;
+  /** Set if its targets exit by themselves, sooner or later. */
+  readonly isFatal?: boolean;
 }

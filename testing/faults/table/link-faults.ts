@@ -1,22 +1,12 @@
 /** Network faults: one-way and two-way cuts, flapping, slow links and half-open connections. */
+import { bothWays, directions } from '../cuts';
 import type { Direction } from '../links';
-import type { Fault, Ongoing, Scene } from './fault';
-import { described, leaderOf, majorityOf, shuffled, someOf } from './victims';
+import type { NamedFault, Ongoing, Scene } from './fault';
+import { apiServerOf, described, leaderOf, lineUp, majorityOf, oneOf } from './victims';
 
 const group = 'links';
 /** Time for the other replicas to elect a leader and write. */
 const ELECTION_MS = 1_500;
-
-/** The directions from each of `from` to each of `to`. */
-function directions(from: readonly string[], to: readonly string[]): readonly Direction[] {
-  return from.flatMap((one) =>
-    to.filter((other) => other !== one).map((to) => ({ from: one, to })),
-  );
-}
-
-function bothWays(some: readonly string[], others: readonly string[]): readonly Direction[] {
-  return [...directions(some, others), ...directions(others, some)];
-}
 
 function othersThan({ cluster }: Scene, names: readonly string[]): readonly string[] {
   return cluster.replicas.filter((name) => !names.includes(name));
@@ -28,21 +18,48 @@ function cut(
   held: readonly Direction[],
   told: Pick<Ongoing, 'what' | 'targets'>,
 ): Ongoing {
-  return { ...told, heal: cluster.links.impose(held, { isHeld: true }) };
+  return { ...told, heal: cluster.cuts.add(held) };
+}
+
+function isolate(scene: Scene, name: string): Ongoing {
+  const what = `${described(scene, name)} isolated`;
+  return cut(scene, bothWays([name], othersThan(scene, [name])), { what, targets: [name] });
+}
+
+function deafen(scene: Scene, name: string): Ongoing {
+  const what = `${described(scene, name)} cannot receive`;
+  return cut(scene, directions(othersThan(scene, [name]), [name]), { what, targets: [name] });
+}
+
+function mute(scene: Scene, name: string): Ongoing {
+  const what = `${described(scene, name)} cannot send`;
+  return cut(scene, directions([name], othersThan(scene, [name])), { what, targets: [name] });
+}
+
+function delay({ cluster, given: { member, ms }, random }: Scene): Ongoing {
+  const { replicas, links } = cluster;
+  const delayMs = ms ?? 5 + random.below(95);
+  const ways = member === undefined ? directions(replicas, replicas) : bothWays([member], replicas);
+  const between = member === undefined ? 'all replicas' : `${member} and the replicas`;
+  return {
+    what: `${delayMs} ms latency between ${between}`,
+    targets: member === undefined ? replicas : [member],
+    heal: links.impose(ways, { delayMs }),
+  };
 }
 
 function flap(scene: Scene): Ongoing {
-  const [one = '', other = ''] = someOf(scene, 2);
+  const [one = '', other = ''] = lineUp(scene);
   const ways = bothWays([one], [other]);
   let join: (() => void) | undefined;
   const toggle = (): void => {
-    if (join === undefined) join = scene.cluster.links.impose(ways, { isHeld: true });
+    if (join === undefined) join = scene.cluster.cuts.add(ways);
     else {
       join();
       join = undefined;
     }
   };
-  const timer = setInterval(toggle, 100 + scene.random.below(900));
+  const timer = setInterval(toggle, scene.given.ms ?? 100 + scene.random.below(900));
   const heal = (): void => {
     clearInterval(timer);
     join?.();
@@ -58,38 +75,61 @@ async function wakeDeposed(scene: Scene): Promise<Ongoing> {
   const { cluster } = scene;
   const name = leaderOf(scene);
   const what = `${described(scene, name)} isolated, paused and resumed`;
-  const ongoing = cut(scene, bothWays([name], othersThan(scene, [name])), {
-    what,
-    targets: [name],
-  });
-  cluster.process(name).pause();
+  const isolated = isolate(scene, name);
+  const resume = cluster.holds.pause(name);
   await new Promise((resolve) => setTimeout(resolve, ELECTION_MS));
-  cluster.process(name).resume();
-  return ongoing;
+  resume();
+  return { ...isolated, what };
 }
 
 /** Links that carry no traffic. */
-const PARTITIONS: readonly Fault[] = [
+const PARTITIONS: readonly NamedFault[] = [
+  {
+    name: 'isolate',
+    member: 'any',
+    group,
+    needsPeers: true,
+    lastsMs: [300, 20_000],
+    summary: 'a member is partitioned from the replicas',
+    begin: (scene) => isolate(scene, oneOf(scene)),
+  },
+  {
+    name: 'deafen',
+    member: 'any',
+    group,
+    needsPeers: true,
+    lastsMs: [300, 20_000],
+    summary: 'one-way partition: a member can send to the replicas but not receive',
+    begin: (scene) => deafen(scene, oneOf(scene)),
+  },
+  {
+    name: 'mute',
+    member: 'any',
+    group,
+    needsPeers: true,
+    lastsMs: [300, 20_000],
+    summary: 'one-way partition: a member can receive from the replicas but not send',
+    begin: (scene) => mute(scene, oneOf(scene)),
+  },
   {
     name: 'isolate-leader',
+    forMember: 'isolate',
     group,
     needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'the leader is partitioned from all other replicas',
-    begin: (scene) => {
-      const name = leaderOf(scene);
-      const what = `${described(scene, name)} isolated`;
-      return cut(scene, bothWays([name], othersThan(scene, [name])), { what, targets: [name] });
-    },
+    begin: (scene) => isolate(scene, leaderOf(scene)),
   },
   {
     name: 'split',
+    member: 'replica',
     group,
     needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'a random minority of the replicas is partitioned',
     begin: (scene) => {
-      const few = someOf(scene, 1 + scene.random.below(majorityOf(scene) - 1));
+      const size = 1 + scene.random.below(majorityOf(scene) - 1);
+      const few = lineUp(scene).slice(0, size);
       const what = `${few.join(', ')} isolated`;
       return cut(scene, bothWays(few, othersThan(scene, few)), { what, targets: few });
     },
@@ -108,30 +148,25 @@ const PARTITIONS: readonly Fault[] = [
   },
   {
     name: 'deafen-leader',
+    forMember: 'deafen',
     group,
     needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'one-way partition: the leader can send but not receive',
-    begin: (scene) => {
-      const name = leaderOf(scene);
-      const what = `${described(scene, name)} cannot receive`;
-      return cut(scene, directions(othersThan(scene, [name]), [name]), { what, targets: [name] });
-    },
+    begin: (scene) => deafen(scene, leaderOf(scene)),
   },
   {
     name: 'mute-leader',
+    forMember: 'mute',
     group,
     needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'one-way partition: the leader can receive but not send',
-    begin: (scene) => {
-      const name = leaderOf(scene);
-      const what = `${described(scene, name)} cannot send`;
-      return cut(scene, directions([name], othersThan(scene, [name])), { what, targets: [name] });
-    },
+    begin: (scene) => mute(scene, leaderOf(scene)),
   },
   {
     name: 'wake-deposed',
+    replicasMin: 3,
     group,
     needsPeers: true,
     lastsMs: [300, 3_000],
@@ -140,12 +175,14 @@ const PARTITIONS: readonly Fault[] = [
   },
   {
     name: 'bridge',
+    member: 'replica',
+    replicasMin: 3,
     group,
     needsPeers: true,
     lastsMs: [300, 20_000],
     summary: 'a partition in which only one replica reaches both sides',
     begin: (scene) => {
-      const [middle = '', ...rest] = shuffled(scene.cluster.replicas, scene.random);
+      const [middle = '', ...rest] = lineUp(scene);
       const half = Math.floor(rest.length / 2);
       const left = rest.slice(0, half);
       const right = rest.slice(half);
@@ -155,11 +192,12 @@ const PARTITIONS: readonly Fault[] = [
   },
   {
     name: 'isolate-apiserver',
+    member: 'apiserver',
     group,
     lastsMs: [300, 20_000],
     summary: 'an API server is partitioned from all replicas',
     begin: (scene) => {
-      const { name } = scene.random.pick(scene.cluster.apiServers);
+      const name = apiServerOf(scene);
       const held = bothWays([name], scene.cluster.replicas);
       return cut(scene, held, { what: `${name} partitioned from the store`, targets: [name] });
     },
@@ -167,9 +205,11 @@ const PARTITIONS: readonly Fault[] = [
 ];
 
 /** Links that are degraded rather than cut. */
-const BAD_LINKS: readonly Fault[] = [
+const BAD_LINKS: readonly NamedFault[] = [
   {
     name: 'flap',
+    member: 'any',
+    takes: ['ms'],
     group,
     needsPeers: true,
     lastsMs: [2_000, 20_000],
@@ -178,27 +218,25 @@ const BAD_LINKS: readonly Fault[] = [
   },
   {
     name: 'delay',
+    member: 'any',
+    takes: ['ms'],
     group,
     needsPeers: true,
     lastsMs: [2_000, 20_000],
     summary: 'all links between replicas have 5 to 100 ms of latency',
-    begin: ({ cluster, random }) => {
-      const targets = cluster.replicas;
-      const delayMs = 5 + random.below(95);
-      const heal = cluster.links.impose(directions(targets, targets), { delayMs });
-      const what = `${delayMs} ms latency between all replicas`;
-      return { what, targets, heal };
-    },
+    begin: delay,
   },
   {
     name: 'throttle',
+    member: 'any',
+    takes: ['bytesPerSecond'],
     group,
     needsPeers: true,
     lastsMs: [2_000, 20_000],
     summary: 'outbound bandwidth of the leader is limited to between 50 and 500 kB/s',
     begin: (scene) => {
-      const name = leaderOf(scene);
-      const bytesPerSecond = (50 + scene.random.below(450)) * 1_000;
+      const name = scene.given.member ?? leaderOf(scene);
+      const bytesPerSecond = scene.given.bytesPerSecond ?? (50 + scene.random.below(450)) * 1_000;
       const way = directions([name], othersThan(scene, [name]));
       const heal = scene.cluster.links.impose(way, { bytesPerSecond });
       const what = `${described(scene, name)} sends ${bytesPerSecond / 1_000} kB/s at most`;
@@ -207,27 +245,32 @@ const BAD_LINKS: readonly Fault[] = [
   },
   {
     name: 'reset',
+    member: 'any',
+    takes: ['ms'],
     group,
     needsPeers: true,
     lastsMs: [1_000, 10_000],
     summary: "the leader's connections are reset twice a second",
     begin: (scene) => {
-      const name = leaderOf(scene);
+      const name = scene.given.member ?? leaderOf(scene);
       const others = othersThan(scene, [name]);
       const { links } = scene.cluster;
-      const timer = setInterval(() => others.forEach((other) => links.reset(name, other)), 500);
+      const resetAll = (): void => others.forEach((other) => links.reset(name, other));
+      resetAll();
+      const timer = setInterval(resetAll, scene.given.ms ?? 500);
       const what = `connections of ${described(scene, name)} reset`;
       return { what, targets: [name], heal: () => clearInterval(timer) };
     },
   },
   {
     name: 'half-open',
+    member: 'any',
     group,
     needsPeers: true,
     lastsMs: [1, 1],
     summary: "the leader's connections become half-open: only one side sees them close",
     begin: (scene) => {
-      const name = leaderOf(scene);
+      const name = scene.given.member ?? leaderOf(scene);
       for (const other of othersThan(scene, [name])) scene.cluster.links.halfOpen(name, other);
       const what = `connections of ${described(scene, name)} half open`;
       return { what, targets: [name], heal: () => undefined };
@@ -236,4 +279,4 @@ const BAD_LINKS: readonly Fault[] = [
 ];
 
 /** The faults of the `links` group. */
-export const LINK_FAULTS: readonly Fault[] = [...PARTITIONS, ...BAD_LINKS];
+export const LINK_FAULTS: readonly NamedFault[] = [...PARTITIONS, ...BAD_LINKS];

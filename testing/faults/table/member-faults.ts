@@ -1,35 +1,44 @@
-/** Operator actions on a serving cluster: membership changes, leadership transfer and backups. */
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { insistOnKeelson, READING_TIMEOUT_MS, runKeelson } from '../command';
-import type { TestCluster } from '../../../cluster-test/fault-injection/harness/test-cluster';
-import { underway, type Fault, type Scene } from './fault';
-import { described, followerOf, someOf } from './victims';
+/** Operator actions on a serving cluster: membership changes and leadership transfer. */
+import { CommandError } from '../../../base/failure';
+import { insistOnKeelson, runKeelson } from '../command';
+import type { FaultyCluster } from '../faulty-cluster';
+import { underway, type NamedFault, type Scene } from './fault';
+import { described, followerOf, oneOf } from './victims';
 
 const group = 'members';
 
+function changeMember({ dataDir, closed }: FaultyCluster, ...args: string[]): Promise<string> {
+  return insistOnKeelson(['member', ...args, '--data-dir', dataDir], { signal: closed });
+}
+
+/** Makes a replica the leader. It may be refused, for example while another fault is active. */
+export function transfer({ dataDir, closed }: FaultyCluster, name: string): Promise<string> {
+  const args = ['transfer-leadership', '--to', name, '--data-dir', dataDir];
+  return runKeelson(args, { signal: closed });
+}
+
 /** Adds a replica as a learner, and returns its name. */
-export async function addReplica(cluster: TestCluster): Promise<string> {
+export async function addReplica(cluster: FaultyCluster): Promise<string> {
   const { name, address } = await cluster.prepareReplica();
-  const directory = ['--data-dir', cluster.dataDir];
-  await insistOnKeelson(['member', 'add', name, '--address', address, ...directory]);
+  await changeMember(cluster, 'add', name, '--address', address);
   return name;
 }
 
-/** Adds a replica and promotes it to voter. */
-async function add(cluster: TestCluster): Promise<void> {
+/** Adds a replica, promotes it to voter, and returns its name. */
+async function add(cluster: FaultyCluster): Promise<string> {
   const name = await addReplica(cluster);
-  await insistOnKeelson(['member', 'promote', name, '--wait', '--data-dir', cluster.dataDir]);
+  await changeMember(cluster, 'promote', name, '--wait');
+  return name;
 }
 
 /** Removes a replica, and resolves when its process has exited. */
-export async function remove(cluster: TestCluster, name: string): Promise<void> {
-  await insistOnKeelson(['member', 'remove', name, '--data-dir', cluster.dataDir]);
+export async function remove(cluster: FaultyCluster, name: string): Promise<void> {
+  await changeMember(cluster, 'remove', name);
   await cluster.left(name);
 }
 
 /** Replaces a replica, which may be permanently dead, with a new one. */
-export async function replace(cluster: TestCluster, name: string): Promise<void> {
+export async function replace(cluster: FaultyCluster, name: string): Promise<void> {
   await remove(cluster, name);
   await add(cluster);
 }
@@ -41,43 +50,68 @@ async function growAndShrink({ cluster, random }: Scene): Promise<void> {
   await remove(cluster, random.pick(cluster.replicas));
 }
 
-/** Takes and verifies a backup, restores it as a separate cluster, inspects that and deletes it. */
-async function backUp({ dataDir }: TestCluster): Promise<void> {
-  const file = join(dataDir, 'backup');
-  const restored = join(dataDir, 'restored');
-  await insistOnKeelson(['snapshot', 'save', file, '--data-dir', dataDir], READING_TIMEOUT_MS);
-  const restore = ['snapshot', 'restore', file, '--data-dir', restored, '--replicas', '1'];
-  for (const args of [['snapshot', 'inspect', file], restore, ['verify', restored]]) {
-    await runKeelson(args, READING_TIMEOUT_MS);
-  }
-  await rm(file);
-  await rm(restored, { recursive: true });
-}
-
 /** The faults of the `members` group. */
-export const MEMBER_FAULTS: readonly Fault[] = [
+export const MEMBER_FAULTS: readonly NamedFault[] = [
   {
     name: 'transfer',
+    member: 'replica',
     group,
     needsPeers: true,
     lastsMs: [1, 1],
     summary: 'leadership is transferred to another replica',
     begin: (scene) => {
-      const name = followerOf(scene);
-      const args = ['transfer-leadership', '--to', name, '--data-dir', scene.cluster.dataDir];
-      // It may be rejected, for example while another fault is active.
-      const done = runKeelson(args).catch(() => undefined);
-      return underway(done, `leadership transferred to ${name}`, [name]);
+      const { member } = scene.given;
+      if (member !== undefined && member === scene.leader()) {
+        throw new CommandError(`inject: "transfer" takes the new leader, and ${member} leads now.`);
+      }
+      const name = member ?? followerOf(scene);
+      const done = transfer(scene.cluster, name);
+      // A refusal leaves nothing to heal.
+      const ended = done.catch(() => undefined);
+      return {
+        what: `leadership transferred to ${name}`,
+        targets: [name],
+        done,
+        heal: () => ended,
+      };
+    },
+  },
+  {
+    name: 'add-member',
+    group,
+    lastsMs: [1_000, 10_000],
+    summary: 'a replica is added, and removed when the fault is undone',
+    begin: async ({ cluster }) => {
+      const name = await add(cluster);
+      const heal = async (): Promise<void> => {
+        if (cluster.replicas.includes(name)) await remove(cluster, name);
+      };
+      return { what: `${name} added`, targets: [name], heal };
+    },
+  },
+  {
+    name: 'remove-member',
+    member: 'replica',
+    group,
+    needsPeers: true,
+    lastsMs: [1_000, 10_000],
+    summary: 'a replica is removed, and a new one added when the fault is undone',
+    begin: async (scene) => {
+      const name = oneOf(scene);
+      const what = `${described(scene, name)} removed`;
+      await remove(scene.cluster, name);
+      return { what, targets: [name], heal: () => add(scene.cluster) };
     },
   },
   {
     name: 'replace-member',
+    member: 'replica',
     group,
     needsPeers: true,
     lastsMs: [1, 1],
     summary: 'a random replica, possibly the leader, is replaced by a new member',
     begin: (scene) => {
-      const [name = ''] = someOf(scene, 1);
+      const name = oneOf(scene);
       const what = `${described(scene, name)} replaced by a new member`;
       return underway(replace(scene.cluster, name), what, [name]);
     },
@@ -92,12 +126,5 @@ export const MEMBER_FAULTS: readonly Fault[] = [
       const what = `scaled from ${replicas.length} to ${replicas.length + 2} replicas and back`;
       return underway(growAndShrink(scene), what, replicas);
     },
-  },
-  {
-    name: 'back-up',
-    group,
-    lastsMs: [1, 1],
-    summary: 'a backup is taken, checked and restored beside the cluster',
-    begin: ({ cluster }) => underway(backUp(cluster), 'backup and restore', []),
   },
 ];

@@ -1,9 +1,9 @@
-/** Power cuts, which lose any part of what is not synced. `../power` aims them at rare phases. */
+/** Power cuts, which lose any part of what is not synced. */
 import { TOTAL_LOSS, type Severity } from '../disk/file-model';
-import { NEEDS_DISKS } from './disk-faults';
-import type { Fault, Ongoing, Scene } from './fault';
+import { disksOf, NEEDS_DISKS } from './disk-faults';
+import type { NamedFault, Ongoing, Scene } from './fault';
 import { kill } from './process-faults';
-import { leaderOf, majorityOf, shuffled, someOf } from './victims';
+import { leaderOf, majorityOf, oneOf, shuffled } from './victims';
 
 const group = 'processes';
 /** Time for an election, during which the voters' disks hang. */
@@ -25,12 +25,11 @@ async function cutPower(
   severity?: Severity,
 ): Promise<Ongoing> {
   const { cluster, random } = scene;
+  const disks = await disksOf(scene, names);
   const killed = await kill(scene, names);
-  // An overlapping fault may have removed or restarted a replica meanwhile.
-  const dead = cluster.replicas.filter(
-    (name) => names.includes(name) && cluster.process(name).pid === undefined,
-  );
-  const losses = dead.flatMap((name) => cluster.disks?.cut(name, random, severity) ?? []);
+  // An overlapping fault may have removed a replica meanwhile.
+  const dead = cluster.replicas.filter((name) => names.includes(name));
+  const losses = dead.flatMap((name) => disks.cut(name, random, severity));
   return {
     ...killed,
     what: `power of ${names.join(', ')} cut, ${losses.length} files or names affected`,
@@ -44,34 +43,40 @@ async function cutPower(
  */
 async function cutAtElection(scene: Scene): Promise<Ongoing> {
   const { cluster, random } = scene;
+  await disksOf(scene, cluster.replicas);
   const leader = leaderOf(scene);
   const others = shuffled(
     cluster.replicas.filter((name) => name !== leader),
     random,
   );
   const hanging = others.slice(0, majorityOf(scene) - 1);
-  const first = [leader, ...hanging].map((name) => cluster.process(name));
-  const last = others.slice(hanging.length).map((name) => cluster.process(name));
-  for (const name of hanging) cluster.afflict(name, { syncDelayMs: HANGS_MS });
+  const first = [leader, ...hanging];
+  const last = others.slice(hanging.length);
+  const release = cluster.conditions.impose(hanging, { syncDelayMs: HANGS_MS });
   await pause(NOTICE_MS);
-  await cluster.process(leader).kill();
+  const killed = await kill(scene, [leader]);
   await pause(ELECTION_MS);
-  await cutPower(scene, cluster.replicas, TOTAL_LOSS);
-  for (const name of hanging) cluster.afflict(name, { syncDelayMs: 0 });
+  const [early, late] = await Promise.all([
+    cutPower(scene, first, TOTAL_LOSS),
+    cutPower(scene, last, TOTAL_LOSS),
+  ]);
+  release();
   const heal = async (): Promise<void> => {
-    for (const victim of first) victim.start();
-    await Promise.all(first.map((victim) => victim.ready()));
+    killed.heal();
+    early.heal();
+    await Promise.all(first.map((name) => cluster.whenUp(name)));
     await pause(LATE_MS);
-    for (const victim of last) victim.start();
+    late.heal();
   };
   const what = `${leader} (leader) killed, disks of ${hanging.join(', ')} hang, then no power`;
   return { what, targets: cluster.replicas, heal };
 }
 
 /** The power faults, which belong to the `processes` group. */
-export const POWER_FAULTS: readonly Fault[] = [
+export const POWER_FAULTS: readonly NamedFault[] = [
   {
     name: 'power-cut',
+    forMember: 'power-cut-one',
     group,
     lastsMs: [1, 1_000],
     ...NEEDS_DISKS,
@@ -80,14 +85,16 @@ export const POWER_FAULTS: readonly Fault[] = [
   },
   {
     name: 'power-cut-one',
+    member: 'replica',
     group,
     lastsMs: [1, 3_000],
     ...NEEDS_DISKS,
     summary: 'the same for one replica',
-    begin: (scene) => cutPower(scene, someOf(scene, 1)),
+    begin: (scene) => cutPower(scene, [oneOf(scene)]),
   },
   {
     name: 'cut-at-election',
+    replicasMin: 3,
     group,
     needsPeers: true,
     lastsMs: [1, 1_000],

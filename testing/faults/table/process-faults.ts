@@ -1,52 +1,79 @@
 /** Processes that are killed, stopped, paused, or lose their supervisor. */
-import type { SupervisedChild } from '../../../supervisor/children/supervised-child';
-import type { Fault, Ongoing, Scene } from './fault';
-import { described, followerOf, leaderOf, majorityOf, someOf } from './victims';
+import type { Ending } from '../holds';
+import { underway, type NamedFault, type Ongoing, type Scene } from './fault';
+import { apiServerOf, described, followerOf, leaderOf, majorityOf, oneOf, someOf } from './victims';
 
 const group = 'processes';
 
+async function takeDown(
+  scene: Scene,
+  names: readonly string[],
+  ending: Ending,
+  verb: string,
+): Promise<Ongoing> {
+  const what = `${names.map((name) => described(scene, name)).join(', ')} ${verb}`;
+  return { what, targets: names, heal: await scene.cluster.holds.takeDown(names, ending) };
+}
+
 /** Kills the processes with SIGKILL; healing restarts them. */
-export async function kill(scene: Scene, names: readonly string[]): Promise<Ongoing> {
-  const what = `${names.map((name) => described(scene, name)).join(', ')} killed`;
-  const victims = names.map((name) => scene.cluster.process(name));
-  await Promise.all(victims.map((victim) => victim.kill()));
-  return { what, targets: names, heal: () => startAll(victims) };
+export function kill(scene: Scene, names: readonly string[]): Promise<Ongoing> {
+  return takeDown(scene, names, 'SIGKILL', 'killed');
 }
 
-function startAll(victims: readonly SupervisedChild[]): void {
-  for (const victim of victims) victim.start();
-}
-
-/** Stops the replicas with SIGTERM, after which their WALs are checked; healing restarts them. */
-async function stop(scene: Scene, names: readonly string[]): Promise<Ongoing> {
-  const what = `${names.map((name) => described(scene, name)).join(', ')} stopped`;
-  const victims = names.map((name) => scene.cluster.process(name));
-  await Promise.all(victims.map((victim) => victim.kill('SIGTERM')));
-  return { what, targets: names, heal: () => startAll(victims) };
+/** Stops the processes with SIGTERM; healing restarts them. */
+function stop(scene: Scene, names: readonly string[]): Promise<Ongoing> {
+  return takeDown(scene, names, 'SIGTERM', 'stopped');
 }
 
 /** Pauses a process with its connections open; healing resumes it. */
 function pause(scene: Scene, name: string): Ongoing {
-  const victim = scene.cluster.process(name);
-  victim.pause();
   const what = `${described(scene, name)} paused`;
-  return { what, targets: [name], heal: () => victim.resume() };
+  return { what, targets: [name], heal: scene.cluster.holds.pause(name) };
 }
 
-/** A rolling restart: stops each replica gracefully and starts it again. */
-async function restartEach({ cluster }: Scene): Promise<void> {
-  // Resolve the processes first: some may have left the cluster by the time it is their turn.
-  for (const process of cluster.replicas.map((name) => cluster.process(name))) {
-    await process.stop();
-    process.start();
-    await process.ready();
+/** A rolling restart: stops each replica gracefully, calls `whileDown`, and starts it again. */
+export async function restartEach(
+  { cluster }: Scene,
+  names: readonly string[],
+  whileDown?: (name: string) => unknown,
+): Promise<void> {
+  for (const name of names) {
+    const start = await cluster.holds.takeDown([name], 'request');
+    whileDown?.(name);
+    start();
+    await cluster.whenUp(name);
   }
 }
 
 /** The faults of the `processes` group, except power cuts. */
-export const PROCESS_FAULTS: readonly Fault[] = [
+export const PROCESS_FAULTS: readonly NamedFault[] = [
+  {
+    name: 'kill',
+    member: 'any',
+    group,
+    lastsMs: [1, 10_000],
+    summary: 'SIGKILL of a member',
+    begin: (scene) => kill(scene, [oneOf(scene)]),
+  },
+  {
+    name: 'stop',
+    member: 'any',
+    group,
+    lastsMs: [1, 3_000],
+    summary: 'SIGTERM to a member, which shuts down gracefully',
+    begin: (scene) => stop(scene, [oneOf(scene)]),
+  },
+  {
+    name: 'pause',
+    member: 'any',
+    group,
+    lastsMs: [100, 30_000],
+    summary: 'SIGSTOP of a member',
+    begin: (scene) => pause(scene, oneOf(scene)),
+  },
   {
     name: 'kill-leader',
+    forMember: 'kill',
     group,
     lastsMs: [1, 3_000],
     summary: 'SIGKILL of the leader',
@@ -54,6 +81,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     name: 'kill-follower',
+    forMember: 'kill',
     group,
     needsPeers: true,
     lastsMs: [1, 10_000],
@@ -76,6 +104,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     name: 'stop-leader',
+    forMember: 'stop',
     group,
     lastsMs: [1, 3_000],
     summary: 'SIGTERM to the leader, which transfers leadership first',
@@ -90,6 +119,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     name: 'pause-leader',
+    forMember: 'pause',
     group,
     lastsMs: [100, 30_000],
     summary: 'SIGSTOP of the leader',
@@ -97,6 +127,7 @@ export const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     name: 'pause-follower',
+    forMember: 'pause',
     group,
     needsPeers: true,
     lastsMs: [100, 30_000],
@@ -109,19 +140,17 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     lastsMs: [1, 1],
     summary: 'a rolling restart: each replica shuts down gracefully and restarts',
     begin: (scene) => {
-      const done = restartEach(scene);
-      // `heal` awaits it; it must not be an unhandled rejection before that.
-      done.catch(() => undefined);
       const targets = scene.cluster.replicas;
-      return { what: 'replicas restarted in turn', targets, heal: () => done };
+      return underway(restartEach(scene, targets), 'replicas restarted in turn', targets);
     },
   },
   {
     name: 'kill-apiserver',
+    member: 'apiserver',
     group,
     lastsMs: [1, 5_000],
     summary: 'SIGKILL of an API server',
-    begin: (scene) => kill(scene, [scene.random.pick(scene.cluster.apiServers).name]),
+    begin: (scene) => kill(scene, [apiServerOf(scene)]),
   },
   {
     name: 'lose-supervisor',
@@ -129,10 +158,9 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     lastsMs: [1, 1_000],
     summary: 'the supervisor dies: all processes exit and are restarted',
     begin: async ({ cluster }) => {
-      const targets = [...cluster.replicas, ...cluster.apiServers.map(({ name }) => name)];
-      const victims = targets.map((name) => cluster.process(name));
-      await Promise.all(victims.map((victim) => victim.abandon()));
-      return { what: 'supervisor killed', targets, heal: () => startAll(victims) };
+      const targets = cluster.names;
+      const heal = await cluster.holds.takeDown(targets, 'lostSupervisor');
+      return { what: 'supervisor killed', targets, heal };
     },
   },
 ];

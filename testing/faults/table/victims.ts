@@ -1,10 +1,11 @@
-/** Chooses the targets of faults. Roles come from the last poll, and may be slightly stale. */
+/** Chooses the targets of faults. */
 import type { Random } from '../../../base/ports/random';
 import type { Scene } from './fault';
 
 /** The leader, or any replica if there is none just now. */
-export function leaderOf({ cluster, observer, random }: Scene): string {
-  const leader = observer.leader?.name;
+export function leaderOf(scene: Scene): string {
+  const { cluster, random } = scene;
+  const leader = scene.leader();
   return leader !== undefined && cluster.replicas.includes(leader)
     ? leader
     : random.pick(cluster.replicas);
@@ -22,14 +23,37 @@ export function someOf({ cluster, random }: Scene, count: number): readonly stri
   return shuffled(cluster.replicas, random).slice(0, count);
 }
 
+/** The given member, or else a random replica. */
+export function oneOf(scene: Scene): string {
+  return scene.given.member ?? someOf(scene, 1)[0] ?? '';
+}
+
+/** The given member, or else a random number of random replicas. */
+export function severalOf(scene: Scene): readonly string[] {
+  const { cluster, given, random } = scene;
+  if (given.member !== undefined) return [given.member];
+  return someOf(scene, 1 + random.below(cluster.replicas.length));
+}
+
+/** The given member, or else a random API server. */
+export function apiServerOf({ cluster, given, random }: Scene): string {
+  return given.member ?? random.pick(cluster.apiServers);
+}
+
+/** All replicas in a random order, but with the given member first. */
+export function lineUp({ cluster, given: { member }, random }: Scene): readonly string[] {
+  const others = cluster.replicas.filter((name) => name !== member);
+  return [...(member === undefined ? [] : [member]), ...shuffled(others, random)];
+}
+
 /** The quorum size. */
 export function majorityOf({ cluster }: Scene): number {
   return Math.floor(cluster.replicas.length / 2) + 1;
 }
 
 /** A replica's name for a message, such as `replica-1 (leader)`. */
-export function described({ observer }: Scene, name: string): string {
-  return name === observer.leader?.name ? `${name} (leader)` : name;
+export function described({ leader }: Scene, name: string): string {
+  return name === leader() ? `${name} (leader)` : name;
 }
 
 /** Returns a shuffled copy. */

@@ -3,7 +3,7 @@
  * nothing else can explain a store that stops serving, and checks its own rules of progress.
  */
 import { NEEDS_DISKS } from '../../../../testing/faults/table/disk-faults';
-import type { Fault } from '../../../../testing/faults/table/fault';
+import type { Fault } from '../fault';
 import { defragOnTightDisks } from './defrag';
 import { deleteAfterStart } from './delete-after-start';
 import { hangBackups } from './hung-backup';

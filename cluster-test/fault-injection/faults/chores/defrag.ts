@@ -6,7 +6,8 @@ import { countLogged } from '../../harness/member-log';
 import { awaitMerges } from '../../harness/member-tables';
 import { fillTo } from '../../load/bulk';
 import { pause } from '../../load/notebook';
-import { underway, type Ongoing, type Scene } from '../../../../testing/faults/table/fault';
+import { underway, type Ongoing } from '../../../../testing/faults/table/fault';
+import type { Scene } from '../fault';
 import { probeDuring } from './probe';
 import { drawStateMib } from './state-size';
 
@@ -30,15 +31,13 @@ export function defragOnTightDisks(scene: Scene): Ongoing {
   const freeMib = drawBetween([FREE_MIB_MIN, FREE_MIB_MIN + stateMib], random);
   const targets = cluster.replicas;
   const kv = cluster.storeClient();
-  const limit = (freeBytes: number | undefined): void => {
-    for (const name of targets) cluster.disks?.limitSpace(name, freeBytes);
-  };
+  let lift: (() => void) | undefined;
   const run = async (): Promise<void> => {
     await fillTo(kv, stateMib * MIB, random);
     // The merges that follow so many writes need space too, but are no part of the chore.
     await Promise.all(targets.map((name) => awaitMerges(cluster.directoryOf(name))));
     const before = workloads.writtenBytes;
-    limit(freeMib * MIB);
+    lift = cluster.disks?.limitSpace(targets, freeMib * MIB);
     await probeDuring(scene, {
       kv,
       chore: ({ signal }) => Promise.all(targets.map((name) => defragment(scene, name, signal))),
@@ -47,7 +46,7 @@ export function defragOnTightDisks(scene: Scene): Ongoing {
     });
   };
   const done = run().finally(() => {
-    limit(undefined);
+    lift?.();
     kv.close();
   });
   return underway(done, `defrag of ${stateMib} MiB with ${freeMib} MiB free`, targets);

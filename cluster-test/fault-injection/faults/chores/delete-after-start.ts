@@ -7,7 +7,8 @@ import { waitFor } from '../../harness/processes';
 import { bulkValue, writePairs, type Pair } from '../../load/bulk';
 import { pause } from '../../load/notebook';
 import { rangeOf } from '../../load/noted-store';
-import { underway, type Ongoing, type Scene } from '../../../../testing/faults/table/fault';
+import { underway, type Ongoing } from '../../../../testing/faults/table/fault';
+import type { Scene } from '../fault';
 import { someOf } from '../../../../testing/faults/table/victims';
 import { probeDuring } from './probe';
 

@@ -11,7 +11,8 @@ import { waitUntil } from '../../harness/processes';
 import { SideMember } from '../../harness/side-member';
 import { fillTo } from '../../load/bulk';
 import { pause } from '../../load/notebook';
-import { underway, type Ongoing, type Scene } from '../../../../testing/faults/table/fault';
+import { underway, type Ongoing } from '../../../../testing/faults/table/fault';
+import type { Scene } from '../fault';
 import { probeDuring, type Probing } from './probe';
 
 const STATE_BYTES_MAX = 4 * 1024 * 1024;

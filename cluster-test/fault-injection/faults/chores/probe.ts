@@ -6,7 +6,7 @@ import { isStoreError } from '../../../../store';
 import type { KvClient } from '../../../../store/wire';
 import { checkService, type Round } from '../../check/service-check';
 import { pause } from '../../load/notebook';
-import type { Scene } from '../../../../testing/faults/table/fault';
+import type { Scene } from '../fault';
 
 /** What a chore knows of the probe. */
 export interface Probing {

@@ -7,7 +7,8 @@ import { drawProcessTuning } from '../../harness/process-tuning';
 import { SideMember } from '../../harness/side-member';
 import { damageTable, type Damage } from '../../harness/table-damage';
 import { bulkValue, writePairs, type Pair } from '../../load/bulk';
-import { underway, type Ongoing, type Scene } from '../../../../testing/faults/table/fault';
+import { underway, type Ongoing } from '../../../../testing/faults/table/fault';
+import type { Scene } from '../fault';
 import { followDamaged } from './follow-damaged';
 
 const KIB = 1024;

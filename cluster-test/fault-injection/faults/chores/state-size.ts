@@ -1,6 +1,6 @@
 /** How much data a chore of the cluster works on. */
 import { drawBetween } from '../../harness/draw-between';
-import type { Scene } from '../../../../testing/faults/table/fault';
+import type { Scene } from '../fault';
 
 /** Tiny thresholds make each byte several times as costly, and need fewer for the same paths. */
 const TINY_SHARE = 1 / 4;

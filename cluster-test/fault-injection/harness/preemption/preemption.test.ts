@@ -18,7 +18,7 @@ function run(args: readonly string[], variables: Readonly<Record<string, string>
 t.test('a worker thread is paused between two atomic operations', (t) => {
   const file = join(directory, 'conditions.json');
   writeConditions(file, { ...SOUND, pauseSeed: 1 });
-  const hook = builtPath('testing/faults/condition-hooks.ts');
+  const hook = builtPath('cluster-test/fault-injection/harness/member-hook.ts');
   const worker = `const { workerData: cell } = require('node:worker_threads');
     const gaps = [];
     for (let i = 0; i < 12; i++) {
