@@ -345,6 +345,7 @@ t.test('keelson/testing', async (t) => {
     ['manifests', (o) => startKeelson(o)],
     ['port', (o) => startKeelson({ webhooks: o })],
     ['replicas', (o) => startCluster(o)],
+    ['quotaBytes', (o) => startCluster(beside({ apiservers: 0 as const }, o))],
     ['scenario', (o) => explore(o)],
     ['groups', (o) => k.addUser(beside({ name: 'dev' }, o))],
     ['method', (o) => k.fetch('/api', o)],
@@ -368,7 +369,7 @@ t.test('keelson/testing', async (t) => {
 });
 
 t.test('the handle of a cluster, and Pod rules', async (t) => {
-  const options = asGetters({ replicas: 1 as const, workloads: true, enableFaults: true });
+  const options = asGetters({ replicas: 1 as const, workloads: true });
   await using cluster = await startCluster(options);
   await using client = connectStore(asGetters({ dataDir: cluster.dataDir }));
   t.match(await client.memberList(), { members: { length: 1 } });
@@ -376,6 +377,8 @@ t.test('the handle of a cluster, and Pod rules', async (t) => {
     ['timeoutMs', (o) => cluster.leader(o)],
     ['timeoutMs', (o) => cluster.restart('replica-1', o)],
     ['groups', (o) => cluster.addUser(beside({ name: 'dev' }, o))],
+    ['name', (o) => cluster.link(o)],
+    ['key', (o) => cluster.history(beside({ key: 'a' }, o))],
     ['match', (o) => cluster.pods.add(beside({ action: 'crash' }, o))],
   ]);
   t.strictSame(await cluster.pods.list(), []);

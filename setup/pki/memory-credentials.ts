@@ -51,16 +51,17 @@ export function issueServingCertificate(
   return issueCertificate(ca, { ...servingProfile(hosts), validDays: VALID_DAYS, nowMs });
 }
 
-/** Issues the client certificate of a Kubernetes user. */
+/** Issues the client certificate of a user. */
 export function issueUserCertificate(
   ca: CertifiedKey,
   user: { readonly name: string; readonly groups: readonly string[] },
   nowMs: number,
+  dnsNames: readonly string[] = [],
 ): Promise<CertifiedKey> {
   return issueCertificate(ca, {
     commonName: user.name,
     organizations: user.groups,
-    dnsNames: [],
+    dnsNames,
     ipAddresses: [],
     usages: ['client'],
     validDays: VALID_DAYS,

@@ -4,8 +4,7 @@
  * `/flagz`, so none may hold a secret. Names are those of Kubernetes and etcd where these have one.
  *
  * `also` offers it elsewhere under the same name: `kit` in `startKeelson` and `startCluster`,
- * `cluster` in `startCluster` alone, `envtest` in `keelson envtest`. `library` passes it on to the
- * option of `createApiServer`.
+ * `envtest` in `keelson envtest`. `library` passes it on to the option of `createApiServer`.
  */
 import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS } from '../../apiserver/features';
 import type { GivenOptions, Settings } from '../../base/arguments/settings';

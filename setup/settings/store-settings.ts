@@ -1,4 +1,7 @@
-/** The options of a replica and of the store's clients. Names are etcd's where it has one. */
+/**
+ * The options of a replica and of the store's clients. Names are etcd's where it has one. With
+ * `also: ['cluster']`, `startCluster` offers an option too.
+ */
 import type { Settings } from '../../base/arguments/settings';
 
 /** A replica's storage quota, history retention, storage format and self-healing. */

@@ -211,6 +211,7 @@ export const SIDE_DOORS: readonly string[] = [
   'raft/wal/recover.ts',
   'raft/wal/remedy.ts',
   'raft/wal/retained-log.ts',
+  'store/etcd/services/link-urls.ts',
   'store/wire/server/member-turns.ts',
 ];
 

@@ -8,6 +8,7 @@ import { onUnary, type Implementation } from '../grpc';
 import { Cluster, type Of } from '../proto';
 import { refusal, type Refusal } from '../refusals';
 import { headerOf, type ServedMember } from '../served-member';
+import { withLinkUrls } from './link-urls';
 import { peerUrlsOf, prepareAddress, urlRefusalOf } from './peer-urls';
 
 type Member = Of<typeof Cluster.memberList.response>['members'][number];
@@ -46,7 +47,8 @@ export function clusterCalls(member: ServedMember, access: Access): readonly Imp
     onUnary(Cluster.memberList, async ({ linearizable }, call) => {
       if (linearizable) await store.currentRevision();
       await access.storeOf(call).requireUser();
-      return answer(await membership.memberList());
+      const { header, members } = answer(await membership.memberList());
+      return { header, members: withLinkUrls(members, call.certificate?.dnsNames) };
     }),
     onUnary(Cluster.memberAdd, async ({ peerUrls, isLearner }, call) => {
       await access.storeOf(call).confirmRoot();

@@ -19,16 +19,17 @@ export function issueApiUser(dataDir: string, user: UserOptions): Promise<TlsCre
 }
 
 /** A client of the store. */
-export function issueStoreClient(dataDir: string, name: string): Promise<TlsCredentials> {
-  return issue(pkiPaths(dataPaths(dataDir).pki).storeAuthority, { name });
+export function issueStoreClient(dataDir: string, name: string, dnsNames: readonly string[]): Promise<TlsCredentials> {
+  return issue(pkiPaths(dataPaths(dataDir).pki).storeAuthority, { name }, dnsNames);
 }
 
 async function issue(
   authority: CertificatePaths,
   { name, groups = [] }: UserOptions,
+  dnsNames?: readonly string[],
 ): Promise<TlsCredentials> {
   const ca = readPair(authority);
-  const issued = await issueUserCertificate(ca, { name, groups }, new RealClock().wallMs());
+  const issued = await issueUserCertificate(ca, { name, groups }, new RealClock().wallMs(), dnsNames);
   return { ca: ca.certificate, cert: issued.certificate, key: issued.key };
 }
 

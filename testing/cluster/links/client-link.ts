@@ -6,6 +6,8 @@ import { dataPaths, requireClusterFile } from '../../../setup/data-dir/data-dire
 import { renderKubeconfig } from '../../../setup/data-dir/kubeconfig-text';
 import { pkiPaths } from '../../../setup/pki/pki';
 import { LOOPBACK } from '../../../setup/settings/cluster-options';
+import { linkName } from '../../../store/etcd/services/link-urls';
+import type { TlsCredentials } from '../../client/api-access';
 import { Links, type Direction } from '../../faults/links';
 import type { Flow } from '../../faults/relay';
 import { issueApiUser, issueStoreClient } from '../host/credentials';
@@ -33,6 +35,12 @@ export interface LinkTarget {
   readonly dataDir: string;
   /** Undefined without API servers. */
   readonly apiUrl: string | undefined;
+}
+
+/** The loopback port that was opened for a member. */
+interface MemberPort {
+  readonly memberId: string;
+  readonly port: number;
 }
 
 /** The near end of all relays. No member's name has a space. */
@@ -122,18 +130,27 @@ export class ClientLink {
     return this.#links.open(CLIENT, farEnd, address);
   }
 
-  #relayReplicas(): Promise<number[]> {
+  #relayReplicas(): Promise<MemberPort[]> {
     const paths = dataPaths(this.#dataDir);
-    const names = requireClusterFile(paths).members.map(({ name }) => name);
-    const addressOf = (name: string) => () =>
-      targetOf(name, names, requireClusterFile(paths).members);
-    return Promise.all(names.map((name) => this.#relay(name, addressOf(name))));
+    const { members } = requireClusterFile(paths);
+    const names = members.map(({ name }) => name);
+    return Promise.all(
+      members.map(async ({ name, memberId }) => {
+        const address = (): string => targetOf(name, names, requireClusterFile(paths).members);
+        return { memberId, port: await this.#relay(name, address) };
+      }),
+    );
   }
 
-  async #withTls(ports: readonly number[]): Promise<Pick<Link, 'store' | 'etcd'>> {
-    const endpoints = ports.map((port) => `${LOOPBACK}:${port}`);
+  #issue(ports: readonly MemberPort[], scheme: 'http' | 'https'): Promise<TlsCredentials> {
+    const dnsNames = ports.map(({ memberId, port }) => linkName(memberId, scheme, port));
+    return issueStoreClient(this.#dataDir, this.#name, dnsNames);
+  }
+
+  async #withTls(ports: readonly MemberPort[]): Promise<Pick<Link, 'store' | 'etcd'>> {
+    const endpoints = ports.map(({ port }) => `${LOOPBACK}:${port}`);
     const urls = endpoints.map((address) => `https://${address}`);
-    const { cert, key } = await issueStoreClient(this.#dataDir, this.#name);
+    const { cert, key } = await this.#issue(ports, 'https');
     const files = {
       ca: pkiPaths(dataPaths(this.#dataDir).pki).storeAuthority.certificate,
       cert: this.#write('store.crt', cert),
@@ -145,14 +162,16 @@ export class ClientLink {
     };
   }
 
-  async #withoutTls(ports: readonly number[]): Promise<Pick<Link, 'store' | 'etcd'>> {
+  async #withoutTls(relayed: readonly MemberPort[]): Promise<Pick<Link, 'store' | 'etcd'>> {
     const identity = Promise.withResolvers<SecureContext>();
-    const endpoints: string[] = [];
-    for (const port of ports) {
-      endpoints.push(this.#owned.use(await openPlainPort(port, identity.promise)).address);
+    const ports: MemberPort[] = [];
+    for (const { memberId, port } of relayed) {
+      const plain = this.#owned.use(await openPlainPort(port, identity.promise));
+      ports.push({ memberId, port: plain.port });
     }
+    identity.resolve(createSecureContext(await this.#issue(ports, 'http')));
+    const endpoints = ports.map(({ port }) => `${LOOPBACK}:${port}`);
     const urls = endpoints.map((address) => `http://${address}`);
-    identity.resolve(createSecureContext(await issueStoreClient(this.#dataDir, this.#name)));
     return {
       store: { endpoints, insecurePlaintext: true, followMembers: false },
       etcd: { endpoints: urls },

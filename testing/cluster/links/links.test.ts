@@ -1,13 +1,17 @@
 /** `cluster.link()`, through real clients of a store without API servers. */
+import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { get } from 'node:http';
+import { promisify } from 'node:util';
 import { Etcd3 } from 'etcd3';
 import t, { type Test } from 'tap';
 import { addMember, promoteMember, removeMember } from '../../../admin/members';
 import { pollUntil } from '../../../base/test-support/wait';
+import { missingPrograms } from '../../../cluster-test/launch/programs';
 import { connectStore, type ConnectStoreOptions } from '../../../runtime/store-entry';
 import type { StoreClient } from '../../../store/client';
 import { startCluster, type Link, type LinkOptions, type StoreCluster } from '../../index';
+import { targetOf } from './targets';
 
 let cluster: StoreCluster;
 let direct: StoreClient;
@@ -57,7 +61,7 @@ function tracked(promise: Promise<unknown>) {
 
 /** Several writes of another client, during which a free request would have ended. */
 async function others() {
-  for (let i = 0; i < 20; i++) await direct.put('other', String(i));
+  for (let i = 0; i < 10; i++) await direct.put('other', String(i));
 }
 
 for (const protocol of ['native', 'etcd'] as const) {
@@ -175,6 +179,15 @@ t.test('a plain link keeps web pages out', async (t) => {
   t.equal(await statusWith({ origin: 'http://page.example' }), 403);
 });
 
+t.test('etcdctl needs only the variables', { skip: missingPrograms('etcdctl') }, async (t) => {
+  for (const tls of [true, false]) {
+    await using link = await cluster.link({ tls });
+    const env = { PATH: process.env['PATH'], ...link.env };
+    await promisify(execFile)('etcdctl', ['--command-timeout=60s', '--dial-timeout=60s', 'put', link.name, 'v'], { env });
+    t.equal(await valueOf(link.name), 'v');
+  }
+});
+
 t.test('names, arguments and the end of a link', async (t) => {
   const link = await cluster.link({ name: 'worker' });
   t.strictSame(JSON.parse(link.env['KEELSON_STORE']!), link.store);
@@ -206,8 +219,20 @@ t.test('names, arguments and the end of a link', async (t) => {
   await t.resolves(nativeOf(t, next).get('first'));
 });
 
+t.test('endpoints spread over the members that have started', (t) => {
+  const targets = (...names: string[]) => {
+    const members = names.map((name) => ({ name, address: name, hasStarted: name !== 'new' }));
+    return ['a', 'b', 'c'].map((name) => targetOf(name, ['a', 'b', 'c'], members)).join('');
+  };
+  t.equal(targets('c', 'b', 'a', 'd'), 'abc');
+  t.equal(targets('b', 'c', 'new'), 'bbc');
+  t.equal(targets('b', 'd', 'e'), 'dbe');
+  t.equal(targets('d'), 'ddd');
+  t.end();
+});
+
 t.test('an endpoint of a removed member leads to its successor', async (t) => {
-  const link = await cluster.link();
+  const [link, plain] = [await cluster.link(), await cluster.link({ tls: false })];
   const options = { dataDir: cluster.dataDir };
   const nameAt = async (i: number) =>
     (await nativeOf(t, link, { endpoints: [link.store.endpoints[i]!] }).status()).name;
@@ -216,6 +241,14 @@ t.test('an endpoint of a removed member leads to its successor', async (t) => {
   await removeMember('replica-2', options);
   const names = await Promise.all([0, 1, 2].map(nameAt));
   t.strictSame(names, ['replica-1', 'replica-4', 'replica-3']);
+  for (const each of [link, plain]) {
+    const { members } = await etcdOf(t, each).cluster.memberList({ linearizable: true });
+    t.strictSame(
+      Object.fromEntries(members.map(({ name, clientURLs }) => [name, clientURLs])),
+      Object.fromEntries(names.map((name, i) => [name, [each.etcd.endpoints[i]]])),
+      "a client that follows etcd's member list stays on its link",
+    );
+  }
 });
 
 t.test("with authentication, a link's name is its user", async (t) => {

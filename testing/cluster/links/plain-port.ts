@@ -1,5 +1,5 @@
 /** A loopback port without TLS, whose connections go on to a port of the store with TLS. */
-import { createServer, type Socket } from 'node:net';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { connect, type SecureContext } from 'node:tls';
 import { containFaults } from '../../../base/http/contain-faults';
 import { awaitFirstBytes } from '../../../base/node/network/http-listener';
@@ -17,7 +17,7 @@ const UNPROVEN_NAME = 'plain-link.invalid';
 
 /** An open port. */
 export interface PlainPort extends Disposable {
-  readonly address: string;
+  readonly port: number;
 }
 
 /** The port lends the link's certificate to its clients, so it admits only this user. */
@@ -37,8 +37,9 @@ export async function openPlainPort(
   });
   containFaults(server);
   guard.guard(server);
+  await listenOn(server, `${LOOPBACK}:0`);
   return {
-    address: await listenOn(server, `${LOOPBACK}:0`),
+    port: (server.address() as AddressInfo).port,
     [Symbol.dispose]: () => {
       server.close();
       for (const socket of sockets) socket.destroy();
