@@ -107,6 +107,33 @@ t.test('a leader behind a tunnel is found among the endpoints', async (t) => {
   }
 });
 
+t.test("the leader's own address is not dialled around a proxy", async (t) => {
+  const { leader, followers } = await cluster();
+  const follower = followers[0]!;
+  const own = await leader.replica!.kv.membership.memberList();
+  const followed = { ...own, memberId: follower.memberId };
+  const lists = new Map([
+    [leader.address, own],
+    [follower.address, followed],
+    ['proxy:1', followed],
+  ]);
+  const client = {
+    memberList: () => Promise.resolve(followed),
+    ownMemberListAt: (address: string) => Promise.resolve(lists.get(address)),
+  };
+  for (const [endpoints, choice, expected] of [
+    [['proxy:1'], 'ifDirect', followed],
+    [['silent:1'], 'ifDirect', followed],
+    [[follower.address, 'proxy:1'], 'ifDirect', followed],
+    [[follower.address, 'silent:1'], 'ifDirect', own],
+    [[follower.address], 'ifDirect', own],
+    [['proxy:1', leader.address], 'ifDirect', own],
+    [['proxy:1'], true, own],
+  ] as const) {
+    t.equal(await currentMembers(client, endpoints, choice), expected, endpoints.join());
+  }
+});
+
 t.test('an API server that may not follow the members asks only its endpoints', async (t) => {
   const { sim, leader } = await cluster();
   const process = sim.simulator.process('apiserver');

@@ -35,7 +35,7 @@ const CAUGHT_UP_POLL_MS = 200;
 
 /** Lists the members, with their replication progress if the leader responds. */
 export function listMembers(options: StoreOptions): Promise<MemberList> {
-  return withClient(options, currentMembers);
+  return withClient(options, (_client, current) => current());
 }
 
 /** What is needed to start a member that was added. */
@@ -54,9 +54,9 @@ export async function addMember(
   if (options.endpoints === undefined) checkMemberName(name);
   const layout = layoutOf(options);
   if (layout === 'machines') await checkMachine(name, options);
-  return withClient(options, async (client, endpoints) => {
+  return withClient(options, async (client, current) => {
     const { clusterId } = await client.status();
-    const wanted = await newMember(name, options, await currentMembers(client, endpoints));
+    const wanted = await newMember(name, options, await current());
     if (layout === 'local') await makeCertificate(options.dataDir, wanted);
     const list = await untilFree(() => client.memberAdd(wanted));
     if (layout === 'local') noteAdded(options.dataDir, wanted);
@@ -71,8 +71,8 @@ export async function promoteMember(
   options: StoreOptions & { readonly wait?: boolean },
   onWait?: (reason: string) => void,
 ): Promise<MemberList> {
-  return withClient(options, async (client, endpoints) => {
-    const { memberId } = memberOf(await currentMembers(client, endpoints), name);
+  return withClient(options, async (client, current) => {
+    const { memberId } = memberOf(await current(), name);
     for (;;) {
       try {
         return await untilFree(() => client.memberPromote(memberId));
@@ -88,8 +88,8 @@ export async function promoteMember(
 /** Removes a member for good: its id is never used again, and its certificates are withdrawn. */
 export async function removeMember(name: string, options: StoreOptions): Promise<MemberList> {
   const layout = layoutOf(options);
-  const list = await withClient(options, async (client, endpoints) => {
-    const before = await currentMembers(client, endpoints);
+  const list = await withClient(options, async (client, current) => {
+    const before = await current();
     const memberId = removedId(before, name, options);
     const after = await untilFree(() => client.memberRemove(memberId));
     if (layout === 'machines') {
@@ -110,8 +110,8 @@ export async function moveMember(
 ): Promise<MemberList> {
   const layout = layoutOf(options);
   if (layout === 'machines') await checkMachine(name, options);
-  const list = await withClient(options, async (client, endpoints) => {
-    const { memberId } = memberOf(await currentMembers(client, endpoints), name);
+  const list = await withClient(options, async (client, current) => {
+    const { memberId } = memberOf(await current(), name);
     return untilFree(() => client.memberMove(memberId, options.address));
   });
   if (layout === 'machines') await noteMachine(options, { kind: 'move', name, list });
@@ -230,13 +230,14 @@ function isNotCaughtUp(error: unknown): error is Error {
 
 async function withClient<T>(
   options: StoreOptions,
-  run: (client: AbortableKvClient, endpoints: readonly string[]) => Promise<T>,
+  run: (client: AbortableKvClient, current: () => Promise<MemberList>) => Promise<T>,
 ): Promise<T> {
   const { network, endpoints } = openStoreAccess(options);
   const { random } = systemRandom();
   const client = createKvClient({ network, clock: new RealClock(), random, endpoints });
   try {
-    return await run(client, endpoints);
+    const follows = options.endpoints === undefined ? true : 'ifDirect';
+    return await run(client, () => currentMembers(client, endpoints, follows));
   } finally {
     client.close();
   }

@@ -2,35 +2,47 @@
 import { CommandError } from '../../base/failure';
 import type { MemberList } from '../../store';
 import { clientAddressOf } from '../../store/membership';
-import type { AbortableKvClient } from '../../store/wire';
+import { isFromMember, unadvertised, type AbortableKvClient } from '../../store/wire';
 
 type Client = Pick<AbortableKvClient, 'memberList' | 'ownMemberListAt'>;
 
 /**
  * Returns the leader's list, which alone has each member's progress. It needs no quorum: if no
- * leader responds, it returns the list of the responding member with the longest log.
+ * leader responds, it returns the list of the responding member with the longest log. With
+ * `ifDirect`, it asks only the endpoints if one of them is a proxy, as a client does.
  */
 export async function currentMembers(
   client: Client,
   endpoints: readonly string[],
+  followsMembers: true | 'ifDirect' = true,
 ): Promise<MemberList> {
   const first = await client.memberList();
-  const direct = await askLeader(client, first);
+  if (first.memberId === first.leaderId && leaderAddress(first) !== undefined) return first;
+  const isDirect = followsMembers === true || unadvertised(endpoints, first).length === 0;
+  const direct = isDirect ? await askLeader(client, first) : undefined;
   if (direct !== undefined) return direct;
-  const tried = leaderAddress(first);
-  const others = await Promise.all(
-    endpoints
-      .filter((address) => address !== tried)
-      .map((address) => client.ownMemberListAt(address)),
-  );
+  const tried = isDirect ? leaderAddress(first) : undefined;
+  const asked = endpoints.filter((address) => address !== tried);
+  const others = await Promise.all(asked.map((address) => client.ownMemberListAt(address)));
   const list = mostRecent([first, ...others]);
   if (list === undefined) {
     throw new CommandError(
       'Cannot list the members: only a member that has not caught up responded. Try again shortly.',
     );
   }
-  if (leaderAddress(list) === tried) return list;
+  if (leaderAddress(list) === tried || (!isDirect && hasProxy(asked, others, list))) return list;
   return (await askLeader(client, list)) ?? list;
+}
+
+/** `responses` are those of the endpoints, in their order. */
+function hasProxy(
+  endpoints: readonly string[],
+  responses: readonly (MemberList | undefined)[],
+  list: MemberList,
+): boolean {
+  const others = unadvertised(endpoints, list);
+  if (others.length === endpoints.length) return true;
+  return endpoints.some((each, i) => others.includes(each) && isFromMember(responses[i], list));
 }
 
 async function askLeader(client: Client, list: MemberList): Promise<MemberList | undefined> {

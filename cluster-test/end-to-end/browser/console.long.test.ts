@@ -4,7 +4,10 @@ import { startCluster } from '../../../testing';
 import { launchChromium, missingChromium, openPage, sees, visit } from './chromium';
 
 t.test('no view logs an error', { skip: missingChromium }, async (t) => {
-  const [browser, cluster] = await Promise.all([launchChromium(t), startCluster({ enableFaults: false })]);
+  const [browser, cluster] = await Promise.all([
+    launchChromium(t),
+    startCluster({ enableFaults: false }),
+  ]);
   t.teardown(() => cluster.stop());
   const { page } = await openPage(browser, await cluster.ui());
   const errors: string[] = [];

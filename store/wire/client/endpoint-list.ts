@@ -43,6 +43,11 @@ export class EndpointList {
     this.#add(addresses);
   }
 
+  forgetMembers(): void {
+    this.#listed = undefined;
+    this.#all = this.#configured;
+  }
+
   addConfigured(): void {
     this.#add(this.#configured);
   }

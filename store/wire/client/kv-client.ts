@@ -132,6 +132,7 @@ class WireClient implements AbortableKvClient {
       endpoints: options.endpoints,
       askMembers: (address) => this.#ownMembersAt(address, PROXY_TIMEOUT_MS, this.#closing.signal),
       setMembers: (addresses, by) => this.#channel.selector.setMembers(addresses, by),
+      forgetMembers: () => this.#channel.selector.forgetMembers(),
     });
     this.#affinity = new LeaderAffinity(options.clock, this, this.#channel.selector);
     const { clock, groupsWrites, isBusy = () => false } = options;

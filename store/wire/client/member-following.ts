@@ -5,7 +5,8 @@
  *   none of its endpoints is advertised   it keeps to them, until a later list advertises one
  *   all are                               it follows, from then on
  *   some are                              it asks the others. One that responds as a member is a
- *                                         proxy. A silent one is taken for a former member.
+ *                                         proxy. A silent one is taken for a former member, and is
+ *                                         asked again with each list.
  */
 import { hostsOf } from '../../../base/peer-address';
 import { clientAddressOf, type MemberInfo, type MemberList } from '../../membership';
@@ -17,12 +18,17 @@ export interface FollowingHost {
   /** Undefined unless a member of the client's cluster responds there. */
   askMembers(address: string): Promise<MemberList | undefined>;
   setMembers(addresses: readonly string[], by: ClientConnection): void;
+  /** Drops the members' addresses, and a connection to one. */
+  forgetMembers(): void;
 }
 
 /** Passes on the members' addresses, if the client may dial them. */
 export class MemberFollowing {
   readonly #host: FollowingHost;
-  #state: 'undecided' | 'asking' | 'follows' | 'keeps';
+  #state: 'undecided' | 'follows' | 'keeps';
+  /** The endpoints that may be proxies or former members. */
+  #doubtful: readonly string[] = [];
+  #isAsking = false;
   #latest: readonly [MemberList, ClientConnection] | undefined;
 
   constructor(choice: boolean | 'ifDirect', host: FollowingHost) {
@@ -42,8 +48,15 @@ export class MemberFollowing {
   /** A replica has sent its list. */
   see(list: MemberList, connection: ClientConnection): void {
     this.#latest = [list, connection];
+    if (this.#isAsking) return this.#passOn();
     if (this.#state === 'undecided') this.#decide(list, connection);
-    if (this.#state !== 'follows') return;
+    if (this.#doubtful.length > 0) void this.#askDoubtful(list);
+    this.#passOn();
+  }
+
+  #passOn(): void {
+    if (this.#state !== 'follows' || this.#latest === undefined) return;
+    const [list, connection] = this.#latest;
     const voters = list.members.filter(({ role }) => role === 'voter').map(clientAddressOf);
     const addresses = voters.filter((address) => address !== '');
     this.#host.setMembers(addresses, connection);
@@ -51,25 +64,39 @@ export class MemberFollowing {
 
   #decide(list: MemberList, { address }: ClientConnection): void {
     const { endpoints } = this.#host;
-    const advertised = new Set(list.members.flatMap(addressesOf).flatMap(spellingsOf));
-    const others = endpoints.filter((each) => !advertised.has(each.toLowerCase()));
+    const others = unadvertised(endpoints, list);
     if (others.length === endpoints.length) return;
     if (others.length === 0) this.#state = 'follows';
     else if (others.includes(address) && isFromMember(list, list)) this.#state = 'keeps';
-    else void this.#askOthers(others, list);
+    else this.#doubtful = others;
   }
 
-  async #askOthers(others: readonly string[], list: MemberList): Promise<void> {
-    this.#state = 'asking';
+  async #askDoubtful(list: MemberList): Promise<void> {
+    this.#isAsking = true;
     // Bounded by the endpoints that the client was given.
-    const responses = await Promise.all(others.map((each) => this.#host.askMembers(each)));
-    this.#state = responses.some((each) => isFromMember(each, list)) ? 'keeps' : 'follows';
-    if (this.#latest !== undefined) this.see(...this.#latest);
+    const responses = await Promise.all(this.#doubtful.map((each) => this.#host.askMembers(each)));
+    this.#isAsking = false;
+    const [latest = list] = this.#latest ?? [];
+    // A new member may have taken the address of a former one.
+    const others = unadvertised(this.#doubtful, latest);
+    const hasProxy = this.#doubtful.some(
+      (address, i) => others.includes(address) && isFromMember(responses[i], latest),
+    );
+    if (hasProxy && this.isFollowing) this.#host.forgetMembers();
+    this.#state = hasProxy ? 'keeps' : 'follows';
+    this.#doubtful = hasProxy ? [] : others;
+    this.#passOn();
   }
 }
 
+/** The endpoints that are no member's own address. */
+export function unadvertised(endpoints: readonly string[], list: MemberList): readonly string[] {
+  const advertised = new Set(list.members.flatMap(addressesOf).flatMap(spellingsOf));
+  return endpoints.filter((each) => !advertised.has(each.toLowerCase()));
+}
+
 /** A member that has not announced its client URLs yet may be at the address that was asked. */
-function isFromMember(response: MemberList | undefined, { members }: MemberList): boolean {
+export function isFromMember(response: MemberList | undefined, { members }: MemberList): boolean {
   const member = members.find(({ memberId }) => memberId === response?.memberId);
   return member !== undefined && addressesOf(member).length > 0;
 }

@@ -137,6 +137,14 @@ export class ReplicaSelector implements ClientConnectionOwner {
     this.#endpoints.addMembers(addresses, by);
   }
 
+  /** Returns to the configured endpoints. */
+  forgetMembers(): void {
+    this.#endpoints.forgetMembers();
+    const current = this.#current;
+    if (current === undefined || this.#endpoints.all.includes(current.address)) return;
+    this.leave(current, 'it is not among the endpoints');
+  }
+
   /** Starts dialling, unless a connection exists or is being established. */
   want(): void {
     if (this.#current !== undefined || this.#isClosed) return;

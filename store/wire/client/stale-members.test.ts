@@ -283,10 +283,45 @@ t.test('a client dials the members only if it was given no proxy', async (t) => 
   }
 });
 
+t.test('a client returns to a proxy that was silent at first', async (t) => {
+  const { sim, run, r1, r2 } = await founded('silent proxy');
+  const process = sim.simulator.process('client');
+  const network = sim.network.of(process);
+  const routes: Record<string, string> = {};
+  const dialled: string[] = [];
+  const kv = createKvClient({
+    network: {
+      ...network,
+      dial: (address, ...rest) => {
+        dialled.push(address);
+        return network.dial(routes[address] ?? address, ...rest);
+      },
+    },
+    clock: process.clock,
+    random: sim.simulator.random.fork('client'),
+    endpoints: [r1.address, 'proxy:1'],
+    followsMembers: 'ifDirect',
+  });
+  await run(put(kv, 'a'));
+  await sim.simulator.runFor(6_000);
+  t.ok(kv.isFollowing);
+  routes['proxy:1'] = r2.address;
+  sim.network.partition([process.name], [r1.name]);
+  await run(put(kv, 'b'));
+  await sim.simulator.runFor(6_000);
+  t.notOk(kv.isFollowing, 'the next connection has asked again');
+  await run(put(kv, 'c'));
+  dialled.length = 0;
+  sim.network.partition([process.name], [r2.name]);
+  await t.rejects(run(put(kv, 'd')));
+  t.strictSame(new Set(dialled), new Set([r1.address, 'proxy:1']));
+});
+
 t.test('an endpoint is direct if a member advertises it, in any spelling of loopback', (t) => {
   const follows = (given: readonly string[], ...lists: Partial<MemberInfo>[][]) => {
     const host = { endpoints: given, askMembers: () => t.fail('asked') as never };
-    const following = new MemberFollowing('ifDirect', { ...host, setMembers: () => undefined });
+    const ignored = { setMembers: () => undefined, forgetMembers: () => undefined };
+    const following = new MemberFollowing('ifDirect', { ...host, ...ignored });
     for (const members of lists) {
       const list = { memberId: 'm', members: members.map((each) => ({ memberId: 'm', ...each })) };
       following.see(list as never, { address: given[0] } as never);

@@ -19,7 +19,11 @@ export function issueApiUser(dataDir: string, user: UserOptions): Promise<TlsCre
 }
 
 /** A client of the store. */
-export function issueStoreClient(dataDir: string, name: string, dnsNames: readonly string[]): Promise<TlsCredentials> {
+export function issueStoreClient(
+  dataDir: string,
+  name: string,
+  dnsNames: readonly string[],
+): Promise<TlsCredentials> {
   return issue(pkiPaths(dataPaths(dataDir).pki).storeAuthority, { name }, dnsNames);
 }
 
@@ -29,7 +33,12 @@ async function issue(
   dnsNames?: readonly string[],
 ): Promise<TlsCredentials> {
   const ca = readPair(authority);
-  const issued = await issueUserCertificate(ca, { name, groups }, new RealClock().wallMs(), dnsNames);
+  const issued = await issueUserCertificate(
+    ca,
+    { name, groups },
+    new RealClock().wallMs(),
+    dnsNames,
+  );
   return { ca: ca.certificate, cert: issued.certificate, key: issued.key };
 }
 

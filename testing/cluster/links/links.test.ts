@@ -183,7 +183,11 @@ t.test('etcdctl needs only the variables', { skip: missingPrograms('etcdctl') },
   for (const tls of [true, false]) {
     await using link = await cluster.link({ tls });
     const env = { PATH: process.env['PATH'], ...link.env };
-    await promisify(execFile)('etcdctl', ['--command-timeout=60s', '--dial-timeout=60s', 'put', link.name, 'v'], { env });
+    await promisify(execFile)(
+      'etcdctl',
+      ['--command-timeout=60s', '--dial-timeout=60s', 'put', link.name, 'v'],
+      { env },
+    );
     t.equal(await valueOf(link.name), 'v');
   }
 });
