@@ -15,7 +15,7 @@ export interface StoreCluster extends StoreFaultCalls {
   readonly dataDir: string;
   /** The current replicas: `replica-1`, `replica-2`, … A new one gets a new name. */
   readonly replicas: readonly string[];
-  /** A client of the store with full access, which no link carries. `stop()` closes it. */
+  /** A client with full access, which no fault of links or requests affects. `stop()` closes it. */
   connect(): StoreClient;
   /** Opens a way into the cluster for one client, which the test can cut, slow and reset. */
   link(options?: LinkOptions): Promise<Link>;

@@ -57,8 +57,9 @@ t.test("a fault without a match hits users' clients, and none of keelson's own",
   const fault = await cluster.storeFaults.add({ action: 'error' });
   await cluster.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } });
   await cluster.history({ key: 'k' });
+  await cluster.connect().put('own', 'v');
   t.same(await cluster.storeRequests(), []);
-  await using store = cluster.connect();
+  await using store = connectStore({ dataDir: cluster.dataDir });
   await t.rejects(store.put('k', 'v'), { code: 'STORE_OVERLOADED' });
   t.match(await cluster.storeRequests(), [{ client: 'local', faults: [fault.id] }]);
   t.equal(statSync(join(cluster.dataDir, 'faults.sock')).mode & 0o777, 0o600);

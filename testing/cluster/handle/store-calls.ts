@@ -1,6 +1,6 @@
 /** The calls of a cluster's handle that reach the store's keys. */
 import { checkFields, rejectExtra, required } from '../../../base/arguments/check-fields';
-import type * as StoreEntry from '../../../runtime/store-entry';
+import type * as Connect from '../../../runtime/library/store/connect-store';
 import { BYTES } from '../../../store/client/keys';
 import type { StoreCluster } from '../cluster';
 import type { Session } from './session';
@@ -15,8 +15,9 @@ export function storeCalls(
       session.checkRunning('connect');
       rejectExtra('connect', extra, 'For options, call connectStore({ dataDir }).');
       // Loaded here, because most tests of the Kubernetes API need no client of the store.
-      const { connectStore } = require('../../../runtime/store-entry') as typeof StoreEntry;
-      const client = connectStore({ dataDir });
+      const { connectAs } =
+        require('../../../runtime/library/store/connect-store') as typeof Connect;
+      const client = connectAs('test', { dataDir });
       session.own(client);
       return client;
     },
