@@ -40,7 +40,8 @@ import {
 import { loadBuiltinTypes, type BuiltinTypes } from './schema';
 import { Storages } from './served-resources';
 import { Shutdown } from './shutdown';
-import { storageMetrics } from './storage';
+import { groupResourceName } from './machinery/object';
+import { resourceLabels, storageMetrics } from './storage';
 import { checkDecodable } from './undecodable';
 import { parseServiceAddresses, ServiceResolver, WebhookClient } from './webhook';
 
@@ -97,7 +98,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const definitions = builtinResources(types);
   const metrics = new MetricsRegistry();
   const { clock, keyPrefix = '/registry' } = options;
-  const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix });
+  const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix, definitions });
   const scheduler = new Scheduler(options.sliceClock ?? clock);
   const storages = openStorages(options, { kv, keyPrefix, definitions, metrics, types, scheduler });
   const loops: Beside[] = [];
@@ -356,9 +357,9 @@ function openStorages(
       labelNames: ['resource'],
     })
     .onExpose((gauge) => {
-      for (const { resource } of storages.all()) {
-        const { group, resource: name } = resource;
-        gauge.set([name], forStorage.objects.value([group, name]));
+      for (const { resource } of storages.readyCaches()) {
+        const count = forStorage.objects.value(resourceLabels(resource));
+        gauge.set([groupResourceName(resource)], count);
       }
     });
   return storages;

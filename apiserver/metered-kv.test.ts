@@ -18,7 +18,7 @@ class SilentKv extends ModelKv {
 
 t.test('silence is the time without a store response while requests are pending', async (t) => {
   const clock = new ManualClock();
-  const parts = { clock, metrics: new MetricsRegistry(), keyPrefix: '/registry' };
+  const parts = { clock, metrics: new MetricsRegistry(), keyPrefix: '/registry', definitions: [] };
   const kv = new MeteredKv(new SilentKv({ clock }), parts);
   clock.advance(5_000);
   t.equal(kv.silentMs, 0, 'nobody waits');

@@ -6,14 +6,20 @@ import { bytesId } from '../base/encoding/bytes';
 import type { Clock } from '../base/ports/clock';
 import type { Histogram, MetricsRegistry } from '../base/metrics';
 import type { Kv, KvWatch, TxnResult } from '../store/index';
+import type { ResourceDefinition } from './registry';
+import { DURATION_BUCKETS } from './storage';
 
-const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+type Labels = readonly [group: string, resource: string];
+
+const NO_RESOURCE: Labels = ['', ''];
 
 /** A `Kv` that forwards every call and records its duration. */
 export class MeteredKv implements Kv {
   readonly #kv: Kv;
   readonly #clock: Clock;
   readonly #prefixBytes: number;
+  /** The labels of built-in resources, by key segment. */
+  readonly #builtin: ReadonlyMap<string, Labels>;
   readonly #durations: Histogram;
   #waiting = 0;
   #answeredMs = 0;
@@ -24,17 +30,24 @@ export class MeteredKv implements Kv {
       readonly clock: Clock;
       readonly metrics: MetricsRegistry;
       readonly keyPrefix: string;
+      readonly definitions: readonly ResourceDefinition[];
     },
   ) {
     this.#kv = kv;
     this.#clock = parts.clock;
     this.#prefixBytes = Buffer.byteLength(`${parts.keyPrefix}/`);
+    this.#builtin = new Map(
+      parts.definitions.map(({ keySegment, group, storageGroup = group, resource }) => [
+        keySegment,
+        [storageGroup, resource],
+      ]),
+    );
     this.#answeredMs = parts.clock.monotonicMs();
     this.#durations = parts.metrics.histogram({
       name: 'etcd_request_duration_seconds',
       help: 'Store request latency, by operation and resource.',
-      labelNames: ['operation', 'type'],
-      buckets: BUCKETS,
+      labelNames: ['operation', 'group', 'resource'],
+      buckets: DURATION_BUCKETS,
     });
   }
 
@@ -117,15 +130,15 @@ export class MeteredKv implements Kv {
     } finally {
       this.#waiting -= 1;
       const seconds = (this.#clock.monotonicMs() - startMs) / 1000;
-      this.#durations.observe([operation, this.#typeOf(key)], seconds);
+      this.#durations.observe([operation, ...this.#labelsOf(key)], seconds);
     }
   }
 
-  /** The resource's key segment: what follows the prefix. */
-  #typeOf(key: Uint8Array | undefined): string {
-    if (key === undefined) return '';
-    const [segment = '', next = ''] = bytesId(key).slice(this.#prefixBytes).split('/', 2);
-    // The two kinds of objects below `services/` (K77).
-    return segment === 'services' ? `${segment}/${next}` : segment;
+  /** A key names its resource in one or two segments (K77). A CRD's group has a dot. */
+  #labelsOf(key: Uint8Array | undefined): Labels {
+    if (key === undefined) return NO_RESOURCE;
+    const [first = '', second = ''] = bytesId(key).slice(this.#prefixBytes).split('/', 2);
+    const builtin = this.#builtin.get(first) ?? this.#builtin.get(`${first}/${second}`);
+    return builtin ?? (first.includes('.') ? [first, second] : NO_RESOURCE);
   }
 }

@@ -267,7 +267,7 @@ t.test('clients cannot inflate the label values of request metrics (K65)', async
   );
   t.match(
     text,
-    'apiserver_request_terminations_total{verb="GET",group="",version="",resource="",component="apiserver",code="504"} 1\n',
+    'apiserver_request_terminations_total{verb="GET",group="",version="",resource="",subresource="",scope="",component="apiserver",code="504"} 1\n',
   );
   t.notMatch(text, /invented|BREW/i);
   for (const name of [
@@ -367,14 +367,14 @@ t.test('a request waits while the store responds to others, otherwise for 7 s (K
   t.same(await create(8, () => Promise.resolve()), [0, 0, 0, 0, 0, 0, 504, 504]);
 });
 
-t.test('rejected requests share one counter per verb and code', async (t) => {
+t.test('a denied request is counted only as a decision', async (t) => {
   const noDeletes: Authorizer = {
     authorize: ({ verb }) => Promise.resolve({ isAllowed: verb !== 'delete', reason: '' }),
   };
   const api = await startTestApi(t, { authorizer: () => noDeletes });
   await api.delete(`${CM}/a`);
   await api.delete('/api/v1/nodes/a');
-  t.same((await api.get('/metrics')).text.match(/^.*verb="DELETE".*$/gm), [
-    'apiserver_request_total{verb="DELETE",group="",version="",resource="",subresource="",scope="",component="apiserver",dry_run="",code="403"} 2',
-  ]);
+  const { text } = await api.get('/metrics');
+  t.notMatch(text, 'verb="DELETE"');
+  t.match(text, 'authorization_attempts_total{result="no-opinion"} 2\n');
 });

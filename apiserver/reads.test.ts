@@ -109,7 +109,8 @@ t.test(
 t.test('a list by label reads no range of the store; the counter shows it (K23)', async (t) => {
   const api = await startTestApi(t);
   await api.post(CM, configMap('a', { metadata: { labels: { x: 'y' } } }));
-  const counter = /etcd_request_duration_seconds_count\{operation="list",type="configmaps"\} (\d+)/;
+  const counter =
+    /etcd_request_duration_seconds_count\{operation="list",group="",resource="configmaps"\} (\d+)/;
   const reads = async (): Promise<string | undefined> =>
     counter.exec((await api.get('/metrics')).text)?.[1];
   const before = await reads();

@@ -296,7 +296,6 @@ t.test('metrics have the names that dashboards use (K65)', async (t) => {
     'watch_cache_events_received_total',
     'watch_cache_events_dispatched_total',
     'watch_cache_initializations_total',
-    'watch_cache_capacity',
     'init_events_total',
     'watch_cache_resource_version',
     'watch_cache_consistent_read_total',

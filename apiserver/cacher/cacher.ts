@@ -21,6 +21,7 @@ import {
 } from '../machinery/object';
 import { tooManyRequests, type ApiError } from '../machinery/status';
 import {
+  resourceLabels,
   continueExpired,
   decodeContinueToken,
   everything,
@@ -93,7 +94,7 @@ export class Cacher implements Storage {
     const target = {
       cache: this.#cache,
       filled: () => {
-        resource.metrics?.initializations.increment([this.resource.resource]);
+        resource.metrics?.initializations.increment(resourceLabels(this.resource));
         this.#changedAt = this.#cache.revision;
         this.#loader.open();
         this.#readiness.setReady();
@@ -336,13 +337,13 @@ export class Cacher implements Storage {
 
   #changed(processed: Processed, revision: Revision, flow: Flow): Eventual<number> {
     const { metrics } = this.#storage.parts;
-    const labels = [this.resource.resource];
+    const labels = resourceLabels(this.resource);
     const delivered = this.#streams.dispatch(processed, flow);
     // If dispatch has paused, a watcher still gets the event before a bookmark of it (K19).
     this.#cache.advance(revision);
     this.#changedAt = processed.events.at(-1)?.revision ?? this.#changedAt;
     metrics?.eventsReceived.increment(labels, processed.events.length);
-    metrics?.objects.set([this.resource.group, ...labels], this.#cache.size);
+    metrics?.objects.set(labels, this.#cache.size);
     metrics?.cacheRevision.set(labels, this.#cache.revision);
     metrics?.historyCapacity.set(labels, this.#cache.history.capacity);
     return andThen(delivered, (count) => {
@@ -353,14 +354,14 @@ export class Cacher implements Storage {
 
   #countList(index: string, fetched: number, returned: number): void {
     const { metrics } = this.#storage.parts;
-    const name = this.resource.resource;
-    metrics?.cacheLists.increment([name, index]);
-    metrics?.cacheFetched.increment([name, index], fetched);
-    metrics?.cacheReturned.increment([name], returned);
+    const labels = resourceLabels(this.resource);
+    metrics?.cacheLists.increment([...labels, index]);
+    metrics?.cacheFetched.increment([...labels, index], fetched);
+    metrics?.cacheReturned.increment(labels, returned);
   }
 
   #countConsistent(isFresh: boolean): void {
-    const labels = [this.resource.resource, String(isFresh), String(!isFresh)];
+    const labels = [...resourceLabels(this.resource), String(isFresh), String(!isFresh)];
     this.#storage.parts.metrics?.consistentReads.increment(labels);
   }
 }

@@ -147,7 +147,7 @@ t.test(
       { list: lists, count, progress: progress + 1 },
     );
     t.equal(clock.pending, timers, 'no timer is left');
-    t.equal(metrics.consistentReads.value(['pods', 'true', 'false']), 1);
+    t.equal(metrics.consistentReads.value(['', 'pods', 'true', 'false']), 1);
     await subject.close();
   },
 );
@@ -216,7 +216,7 @@ t.test(
     clock.advance(3_000);
     t.same(pathsOf(await list), ['ns/a']);
     t.equal(kv.calls.list, before + 1);
-    t.equal(metrics.consistentReads.value(['pods', 'false', 'true']), 1);
+    t.equal(metrics.consistentReads.value(['', 'pods', 'false', 'true']), 1);
     const labelled = storage.list(listing({ predicate: selecting('!x') }));
     await settled();
     clock.advance(3_000);

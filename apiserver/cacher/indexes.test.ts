@@ -37,9 +37,9 @@ t.test(
       await createPods(storage, path);
       t.match((await quick.texts(1))[0], `added ${path}`);
     }
-    t.equal(metrics.terminatedWatchers.value(['pods']), 0, 'within its grace');
+    t.equal(metrics.terminatedWatchers.value(['', 'pods']), 0, 'within its grace');
     clock.advance(1_000);
-    t.equal(metrics.terminatedWatchers.value(['pods']), 1);
+    t.equal(metrics.terminatedWatchers.value(['', 'pods']), 1);
     t.match((await slow.texts(7)).at(-1), 'end', 'what was queued still comes, then a clean end');
     for (const path of paths) await deletePod(storage, path);
     t.equal((await quick.texts(6)).length, 6);
@@ -59,7 +59,7 @@ t.test('K20: a watcher that catches up within its grace period is kept', async (
   await settled();
   t.equal((await watch.texts(5)).length, 5);
   clock.advance(1_000);
-  t.equal(metrics.terminatedWatchers.value(['pods']), 0);
+  t.equal(metrics.terminatedWatchers.value(['', 'pods']), 0);
   await createPods(storage, 'ns/f');
   t.same(await watch.texts(1), ['added ns/f 7']);
   await watch.close();
@@ -75,7 +75,7 @@ t.test('K20: a queue is full by bytes as well as by count', async (t) => {
   await settled();
   for (let i = 0; i < 8; i++) await createPods(storage, `ns/p${String(i)}`);
   await settled();
-  t.equal(metrics.terminatedWatchers.value(['pods']), 1);
+  t.equal(metrics.terminatedWatchers.value(['', 'pods']), 1);
   const texts = await watch.arrived();
   t.equal(texts.at(-1), 'end');
   t.ok(texts.length < 8, `${String(texts.length)} came`);
@@ -91,7 +91,7 @@ t.test('K20: a full queue terminates its watcher at once', async (t) => {
   await settled();
   for (let i = 0; i < 8; i++) await createPods(storage, `ns/p${String(i)}`);
   await settled();
-  t.equal(metrics.terminatedWatchers.value(['pods']), 1);
+  t.equal(metrics.terminatedWatchers.value(['', 'pods']), 1);
   const texts = await watch.arrived();
   t.same(texts.slice(-2), ['added ns/p4 6', 'end'], 'one was taken, four were queued');
   await watch.close();
@@ -121,17 +121,17 @@ t.test('K23: a list by label does not read the store, and examines few objects',
   const calls = { list: kv.calls.list, get: kv.calls.get, count: kv.calls.count };
   const labelled = await storage.list(listing({ predicate: selecting('app=rare') }));
   t.same(pathsOf(labelled), ['ns/p0', 'ns/p100', 'ns/p200']);
-  t.equal(metrics.cacheFetched.value(['pods', 'label']), 3, 'only what has the label');
+  t.equal(metrics.cacheFetched.value(['', 'pods', 'label']), 3, 'only what has the label');
   await storage.list(listing({ predicate: selecting('', 'spec.nodeName=node-7') }));
-  t.equal(metrics.cacheFetched.value(['pods', 'field']), 6, 'only what is on the node');
+  t.equal(metrics.cacheFetched.value(['', 'pods', 'field']), 6, 'only what is on the node');
   const both = selecting('app=common', 'spec.nodeName=node-7');
   await storage.list(listing({ predicate: both }));
-  t.equal(metrics.cacheFetched.value(['pods', 'field']), 12, 'the most selective term first');
+  t.equal(metrics.cacheFetched.value(['', 'pods', 'field']), 12, 'the most selective term first');
   t.same({ list: kv.calls.list, get: kv.calls.get, count: kv.calls.count }, calls);
-  t.equal(metrics.storeLists.value(['pods']), 0);
+  t.equal(metrics.storeLists.value(['', 'pods']), 0);
   t.match(
     registry.expose(),
-    /apiserver_cache_list_total\{resource="pods",index="label"\} 1\n/,
+    /apiserver_cache_list_total\{group="",resource="pods",index="label"\} 1\n/,
     'as /metrics shows it',
   );
   await close();

@@ -10,6 +10,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { KeyValue, Revision, WatchEvent as KvEvent } from '../../store/index';
 import { isApiError, type ApiError } from '../machinery/status';
 import {
+  resourceLabels,
   isDecryptFailure,
   isInScope,
   SharedParts,
@@ -225,7 +226,7 @@ export class WatchCache {
     await this.#advanced.until(isFresh, signal, { clock: this.#clock, ms: timeoutMs });
     const { metrics, resource } = this.#resource;
     const seconds = (this.#clock.monotonicMs() - startMs) / 1000;
-    metrics?.freshnessWaits.observe([resource.resource], seconds);
+    metrics?.freshnessWaits.observe(resourceLabels(resource), seconds);
     return isFresh();
   }
 

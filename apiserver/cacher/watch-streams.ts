@@ -10,6 +10,7 @@ import type { Clock } from '../../base/ports/clock';
 import type { Revision } from '../../store/index';
 import { expired, timeout, type ApiError } from '../machinery/status';
 import {
+  resourceLabels,
   endedWatch,
   flowOf,
   followedBy,
@@ -113,13 +114,12 @@ export class WatchStreams {
   ): AsyncGenerator<StorageWatchEvent, Events | undefined, undefined> {
     const { request } = watcher;
     const { signal } = request;
-    const { clock } = this.#parts;
     const { metrics, resource } = this.#parts.resource;
     const flow = flowOf(this.#parts.resource, request);
     let isBegun = false;
     try {
       const found = beginning.initial && (await startNow(flow, beginning.initial));
-      if (found) metrics?.initialEvents.increment([resource.resource], found.objects.length);
+      if (found) metrics?.initialEvents.increment(resourceLabels(resource), found.objects.length);
       for (const object of found?.objects ?? []) {
         if (isAborted(signal)) return undefined;
         yield { kind: 'added', object };
@@ -127,8 +127,6 @@ export class WatchStreams {
       request.afterInitialEvents?.();
       if (request.initialEventsEnd) {
         const resourceVersion = resourceVersionOf(snapshotAt);
-        const seconds = (clock.monotonicMs() - openedMs) / 1000;
-        metrics?.watchLists.observe([resource.resource], seconds);
         yield { kind: 'bookmark', resourceVersion, initialEventsEnd: true };
       }
       let examined = 0;
@@ -244,7 +242,7 @@ export class WatchStreams {
       onReturn,
       onSlow: () => {
         this.#dispatcher.remove(watcher);
-        resource.metrics?.terminatedWatchers.increment([resource.resource.resource]);
+        resource.metrics?.terminatedWatchers.increment(resourceLabels(resource.resource));
       },
     });
     return watcher;

@@ -133,8 +133,8 @@ t.test('unknown HTTP methods create no new metric series (K65)', (t) => {
   for (const method of ['BREW', 'STEEP', 'POUR']) {
     const request = { query: new URLSearchParams(), headers: {} };
     const record = { annotations: { 'authorization.k8s.io/decision': 'allow' } };
-    const context = { request, info: infoOf(method, '/pot'), record };
-    const answer = { status: 405, headers: {}, body: new Uint8Array() };
+    const context = { request, info: infoOf(method, '/readyz'), record };
+    const answer = { status: 200, headers: {}, body: new Uint8Array() };
     meter.record(context as unknown as RequestContext, answer, 1);
   }
   t.equal(targets, 1, 'all are one target');

@@ -38,7 +38,8 @@ import { audited, type AuditLog } from './filters/audit-stage';
 import { authorizationAttributes, demand, refusal } from './filters/authorization';
 import { acceptsGzip, compressed } from './filters/compress';
 import { isProbe } from './endpoints/health';
-import { RequestMeter, targetLabels } from './filters/measure';
+import { RequestMeter } from './filters/measure';
+import { targetLabels } from './filters/request-labels';
 import { userLabel, type ApiMetrics } from './filters/metrics';
 import { FlowControl, type FlowControlParts } from './flow-control/flow-control';
 import { isLongRunning, requestInfoOf } from './request-info';
@@ -238,8 +239,7 @@ function deadline(
       settle(outcome);
     };
     const expire = (): void => {
-      const target = targetLabels(context.info, isKnown(context.info)).slice(0, 4);
-      metrics.terminations.increment([...target, 'apiserver', '504']);
+      metrics.terminations.increment([...targetLabels(context, isKnown(context.info)), '504']);
       // As in Kubernetes, whose timeout filter discards the headers of later filters.
       context.flowHeaders = undefined;
       end(reject, timeout());
@@ -288,8 +288,9 @@ async function authentication(
 ): Promise<ApiResponse> {
   const result = await identify(context.request, parts.authenticators);
   const user = userOf(result, context.request, parts);
-  parts.metrics.authentications.increment([user === undefined ? 'failure' : 'success']);
   const invalidToken = user === undefined ? bearerToken(context.request) : undefined;
+  const failure = invalidToken !== undefined || result.kind === 'rejected' ? 'error' : 'failure';
+  parts.metrics.authentications.increment([user === undefined ? failure : 'success']);
   if (invalidToken !== undefined) {
     const reason = result.kind === 'rejected' ? result.reason : undefined;
     // A webhook's reason may quote the token.
@@ -340,7 +341,8 @@ async function authorization(
   const attributes = authorizationAttributes(context);
   const decision = await authorizer.authorize(attributes, context.signal);
   const { isAllowed, reason, failure, authorizer: by } = decision;
-  metrics.authorizations.increment([isAllowed ? 'allowed' : failure ? 'error' : 'denied']);
+  const refused = decision.isDenied === true ? 'denied' : 'no-opinion';
+  metrics.authorizations.increment([isAllowed ? 'allowed' : failure ? 'error' : refused]);
   if (by !== undefined) metrics.decisions.increment([by, by.toLowerCase(), 'allowed']);
   const { annotations } = context.record;
   annotations['authorization.k8s.io/decision'] = isAllowed ? 'allow' : 'forbid';

@@ -105,10 +105,15 @@ export function isLongRunning(info: RequestInfo): boolean {
   if (info.kind === 'nonResource') {
     return isControlPath(info.path) && /\/(wait|clock\/advance)$/.test(info.path);
   }
-  return info.verb === 'watch' || LONG_RUNNING_SUBRESOURCES.has(info.subresource);
+  return info.verb === 'watch' || isConnection(info);
 }
 
-const LONG_RUNNING_SUBRESOURCES = new Set(['attach', 'exec', 'proxy', 'log', 'portforward']);
+/** Whether a request connects its client to a container, a Service or a Node. */
+export function isConnection(info: RequestInfo): boolean {
+  return info.kind === 'resource' && CONNECTING_SUBRESOURCES.has(info.subresource);
+}
+
+const CONNECTING_SUBRESOURCES = new Set(['attach', 'exec', 'proxy', 'log', 'portforward']);
 
 /**
  * As in Kubernetes, `%2F` separates segments below `/api` and `/apis`, and only trailing slashes

@@ -26,7 +26,7 @@ export {
   type KvResource,
 } from './kv-resource';
 export { changeKind, endedWatch, LAST_BOOKMARK_MS } from './kv-watch';
-export { storageMetrics, type StorageMetrics } from './metrics';
+export { DURATION_BUCKETS, resourceLabels, storageMetrics, type StorageMetrics } from './metrics';
 export {
   decodeStored,
   EncodedObject,

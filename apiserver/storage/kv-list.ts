@@ -14,6 +14,7 @@ import {
 } from '../../store/index';
 import { expired, isApiError, resourceVersionTooLarge } from '../machinery/status';
 import { flowOf, tryDecodePair, type KvResource } from './kv-resource';
+import { resourceLabels } from './metrics';
 import { continueAfter, decodeContinueToken, type ContinuePosition } from './continue-token';
 import { continueExpired, LIST_TOO_OLD, toApiError, translated } from './errors';
 import type { Decoded, EncodedObject } from './object-codec';
@@ -84,7 +85,7 @@ async function readPoint(
   checkNotOlder(request, revision);
   const taken: Taken = { items: [], omitted: [] };
   if (keyValue !== undefined) take(resource, request, keyValue, taken);
-  resource.metrics?.storeLists.increment([resource.resource.resource]);
+  resource.metrics?.storeLists.increment(resourceLabels(resource.resource));
   const at = plan.revision === NO_REVISION ? revision : plan.revision;
   const resourceVersion = resourceVersionOf(at);
   return { resourceVersion, ...taken, continueToken: undefined, remainingItemCount: undefined };
@@ -193,7 +194,7 @@ export function isSelected(
 function answer(resource: KvResource, request: ListRequest, read: PageRead): StoredList {
   const { items, omitted, fetched, revision, count, hasMore } = read;
   const { metrics, resource: name } = resource;
-  const labels = [name.resource];
+  const labels = resourceLabels(name);
   metrics?.storeLists.increment(labels);
   metrics?.storeFetched.increment(labels, fetched);
   metrics?.storeEvaluated.increment(labels, fetched);

@@ -3,15 +3,16 @@
  * it, the cache or the store.
  */
 import type { Counter, Gauge, Histogram, MetricsRegistry } from '../../base/metrics';
+import type { GroupResource } from '../machinery/object';
 
-/** The counters of all resources of one API server; the label is the resource, `pods`. */
+/** The counters of all resources of one API server; the first labels are those of {@link resourceLabels}. */
 export interface StorageMetrics {
   /** Lists served by a range read of the store. */
   readonly storeLists: Counter;
   readonly storeFetched: Counter;
   readonly storeEvaluated: Counter;
   readonly storeReturned: Counter;
-  /** Lists served by the watch cache; the second label is the index used, empty for none. */
+  /** Lists served by the watch cache; the last label is the index used, empty for none. */
   readonly cacheLists: Counter;
   readonly cacheFetched: Counter;
   readonly cacheReturned: Counter;
@@ -23,8 +24,6 @@ export interface StorageMetrics {
   /** Watchers that were too slow (K20). */
   readonly terminatedWatchers: Counter;
   readonly initialEvents: Counter;
-  /** From the opening of a watch to the end of its initial events (K15). */
-  readonly watchLists: Histogram;
   /** Time until a cache was fresh enough for a read (K7, K8). */
   readonly freshnessWaits: Histogram;
   readonly objects: Gauge;
@@ -33,16 +32,25 @@ export interface StorageMetrics {
   readonly cacheRevision: Gauge;
 }
 
-const buckets = [0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3];
+/** kube-apiserver's buckets for the latency of requests, and of its own requests to the store. */
+export const DURATION_BUCKETS: readonly number[] = [
+  0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45,
+  60,
+];
+
+const LABELS = ['group', 'resource'];
+
+/** The values of the labels that all these metrics have. */
+export function resourceLabels({ group, resource }: GroupResource): readonly [string, string] {
+  return [group, resource];
+}
 
 /** Declares the metrics in a registry; once per API server. */
 export function storageMetrics(registry: MetricsRegistry): StorageMetrics {
   const counter = (name: string, help: string, ...more: string[]): Counter =>
-    registry.counter({ name: `apiserver_${name}`, help, labelNames: ['resource', ...more] });
+    registry.counter({ name: `apiserver_${name}`, help, labelNames: [...LABELS, ...more] });
   const gauge = (name: string, help: string): Gauge =>
-    registry.gauge({ name: `apiserver_${name}`, help, labelNames: ['resource'] });
-  const histogram = (name: string, help: string): Histogram =>
-    registry.histogram({ name: `apiserver_${name}`, help, labelNames: ['resource'], buckets });
+    registry.gauge({ name, help, labelNames: LABELS });
   return {
     storeLists: counter('storage_list_total', 'Lists served by the store.'),
     storeFetched: counter('storage_list_fetched_objects_total', 'Objects read from the store.'),
@@ -69,19 +77,19 @@ export function storageMetrics(registry: MetricsRegistry): StorageMetrics {
     ),
     terminatedWatchers: counter('terminated_watchers_total', 'Slow watchers terminated.'),
     initialEvents: counter('init_events_total', 'Initial events sent to watchers.'),
-    watchLists: histogram('watch_list_duration_seconds', 'Time until initial events were sent.'),
-    freshnessWaits: histogram('watch_cache_read_wait_seconds', 'Time until a cache was fresh.'),
-    objects: registry.gauge({
-      name: 'apiserver_resource_objects',
-      help: 'Objects in the watch cache.',
-      labelNames: ['group', 'resource'],
+    freshnessWaits: registry.histogram({
+      name: 'apiserver_watch_cache_read_wait_seconds',
+      help: 'Time until a cache was fresh.',
+      labelNames: LABELS,
+      buckets: DURATION_BUCKETS.filter((seconds) => seconds <= 3),
     }),
+    objects: gauge('apiserver_resource_objects', 'Objects in the watch cache.'),
     undecodable: registry.gauge({
       name: 'keelson_undecodable_objects',
       help: 'Stored objects that the watch caches cannot decrypt or decode.',
       labelNames: [],
     }),
     historyCapacity: gauge('watch_cache_capacity', 'Events the history can hold.'),
-    cacheRevision: gauge('watch_cache_resource_version', 'Revision of the watch cache.'),
+    cacheRevision: gauge('apiserver_watch_cache_resource_version', 'Revision of the watch cache.'),
   };
 }

@@ -50,15 +50,23 @@ export function* readTexts(metric: Metric): Generator<string> {
 function histogramText(name: string, upperBounds: readonly number[], series: StoredSeries): string {
   const { sum, count, bucketValues } = series;
   const pairs = pairsOf(series);
-  const bucket = (bound: number | string, value?: number): string =>
+  const bucket = (bound: string, value?: number): string =>
     sample(`${name}_bucket`, [...pairs, `le="${bound}"`], value);
   let cumulative = 0;
   return [
-    ...upperBounds.map((bound) => bucket(bound, (cumulative += bucketValues?.[bound] ?? 0))),
+    ...upperBounds.map((bound) =>
+      bucket(boundText(bound), (cumulative += bucketValues?.[bound] ?? 0)),
+    ),
     bucket('+Inf', count),
     sample(`${name}_sum`, pairs, sum),
     sample(`${name}_count`, pairs, count),
   ].join('');
+}
+
+/** As Go prints it, `1e+06`: before Prometheus 3, a query selects a bucket by this text. */
+function boundText(bound: number): string {
+  const isPlain = bound === 0 || (Math.abs(bound) >= 1e-4 && Math.abs(bound) < 1e6);
+  return isPlain ? String(bound) : bound.toExponential().replace(/(?<=e[+-])\d$/, '0$&');
 }
 
 function pairsOf({ labels }: StoredSeries): readonly string[] {

@@ -1,6 +1,6 @@
 /** Keeps `/metrics` from growing with every CRD that was ever served. */
 import type { MetricsRegistry } from '../../../base/metrics';
-import type { GroupResource } from '../../machinery/object';
+import { groupResourceName, type GroupResource } from '../../machinery/object';
 
 /**
  * Returns a function to call whenever a CRD changes. Pruning reads every series, so it waits for a
@@ -26,18 +26,14 @@ export function metricsPruner(
 
 /** Removes the server's series of resources that are not in `served`. */
 function prune(metrics: MetricsRegistry, served: readonly GroupResource[]): void {
-  const qualified = new Set(served.map(({ group, resource }) => `${resource}.${group}`));
-  const groups = new Set(served.map(({ group }) => group));
   // Node port claims have storage metrics, but are not an API resource.
-  const names = new Set(['nodeports', ...served.map(({ resource }) => resource)]);
+  const names = new Set(['nodeports', ...served.map(groupResourceName)]);
   metrics.removeSeries((name, { labels, value }) => {
-    const { group, resource = '', type = '', crd_name: crdName } = labels;
-    if (crdName !== undefined) return !qualified.has(crdName);
-    // Store requests for a custom resource are labelled with its group.
-    if (name === 'etcd_request_duration_seconds') return type.includes('.') && !groups.has(type);
-    if (!name.startsWith('apiserver_') || resource === '') return false;
+    const { group = '', resource = '', crd_name: crdName } = labels;
+    if (crdName !== undefined) return !names.has(crdName);
+    if (!/^(apiserver|etcd|watch_cache)_/.test(name) || resource === '') return false;
     // A watch that is still closing would take a removed gauge below zero.
     if (name === 'apiserver_longrunning_requests' && value !== 0) return false;
-    return group === undefined ? !names.has(resource) : !qualified.has(`${resource}.${group}`);
+    return !names.has(groupResourceName({ group, resource }));
   });
 }

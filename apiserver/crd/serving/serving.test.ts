@@ -278,8 +278,8 @@ t.test('the metrics of a CRD are removed with it', async (t) => {
     left.filter((line) => !/^apiserver_longrunning_requests.* 0$/.test(line)),
     [],
   );
-  t.match(await scrape(), /request_total{verb="CREATE".*"customresourcedefinitions".* 1\n/);
+  t.match(await scrape(), /request_total{verb="POST".*"customresourcedefinitions".* 1\n/);
   await define(api);
   await api.post(WIDGETS, WIDGET);
-  t.match(await scrape(), /request_total{verb="CREATE".*"widgets".* 1\n/, 'counted from zero');
+  t.match(await scrape(), /request_total{verb="POST".*"widgets".* 1\n/, 'counted from zero');
 });

@@ -252,6 +252,7 @@ class RequestAudit {
     };
     const isTaken = auditLog.write(auditEventLine(facts, this.#decision));
     this.#hasDropped ||= !isTaken;
-    (isTaken ? metrics.auditEvents : metrics.auditErrors).increment();
+    if (isTaken) metrics.auditEvents.increment();
+    else metrics.auditErrors.increment(['log']);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The outermost stage: counts, times and logs every response, whichever stage produced it (K65).
+ * The outermost stage: counts, times and logs responses, whichever stage produced them (K65).
  */
 import type { Logger } from '../../../base/ports/logger';
 import type { CounterSeries, HistogramSeries } from '../../../base/metrics';
@@ -8,12 +8,8 @@ import type { ApiResponse } from '../../machinery/api-handler';
 import type { ApiMetrics } from './metrics';
 import { observedBody } from './observed-body';
 import type { Interceptor, RequestContext } from '../request-context';
-import {
-  carriesCredentials,
-  isLongRunning,
-  type RequestInfo,
-  type ResourceRequestInfo,
-} from '../request-info';
+import { carriesCredentials, type RequestInfo } from '../request-info';
+import { dryRunLabel, pageLabels, targetLabels } from './request-labels';
 
 export interface MeasureParts {
   readonly logger: Logger;
@@ -22,14 +18,17 @@ export interface MeasureParts {
   readonly isKnown: (info: RequestInfo) => boolean;
 }
 
-/** The metric series of one request target. */
+/** The metric series of one request target, with or without a dry run. */
 interface TargetSeries {
+  /** With `dry_run`. */
   readonly labels: readonly string[];
-  /** By dry run and code. */
-  readonly requests: Map<string, CounterSeries>;
+  /** By code. */
+  readonly requests: Map<number, CounterSeries>;
   readonly durations: HistogramSeries;
-  readonly sliDurations: HistogramSeries;
-  readonly responseSizes: HistogramSeries;
+  /** Not for watches. */
+  readonly sliDurations: HistogramSeries | undefined;
+  /** Only for gets and lists. */
+  readonly responseSizes: HistogramSeries | undefined;
 }
 
 /** Bounds the lookup cache, which would otherwise keep the targets of deleted CRDs. */
@@ -44,50 +43,58 @@ export class RequestMeter {
     this.#parts = parts;
   }
 
-  /** Records the outcome of a request. The result is the response to send. */
+  /**
+   * Records the outcome of a request. The result is the response to send. Like kube-apiserver, it
+   * measures only what a handler has served, so that other requests dilute no error ratio.
+   */
   record(context: RequestContext, response: ApiResponse, latencyMs: number): ApiResponse {
+    const { metrics, isKnown, interceptor } = this.#parts;
+    const { info, request, record } = context;
+    const { status } = response;
     const seconds = latencyMs / 1000;
-    const dryRun = context.request.query.get('dryRun') === 'All' ? 'All' : '';
-    this.#parts.interceptor?.onResponse(context, response.status, latencyMs);
-    logRequest(this.#parts, context, { status: response.status, seconds });
-    if (context.record.annotations['authorization.k8s.io/decision'] !== 'allow') {
-      // Anyone can send these, so they get no resource labels and no histograms.
-      const labels = [...targetLabels(context.info, false), dryRun, String(response.status)];
-      this.#parts.metrics.requests.increment(labels);
+    interceptor?.onResponse(context, status, latencyMs);
+    logRequest(this.#parts, context, { status, seconds });
+    const dryRun = dryRunLabel(request.query);
+    if (record.annotations['authorization.k8s.io/decision'] !== 'allow') {
+      if (status !== 429 && status < 500) return response;
+      // The server has turned it away. Anyone can send these, so they get no histograms.
+      metrics.requests.increment([...targetLabels(context, isKnown(info)), dryRun, String(status)]);
       return response;
     }
-    const target = this.#target(context.info);
-    this.#count(target, dryRun, response.status);
+    const labels = isKnown(info) ? targetLabels(context, true) : pageLabels(context);
+    if (labels === undefined || status === 405) return response;
+    const target = this.#target(labels, dryRun);
+    this.#count(target, status);
     target.durations.observe(seconds);
-    if (isLongRunning(context.info)) return response;
-    target.sliDurations.observe(seconds);
-    return withSize(response, (bytes) => target.responseSizes.observe(bytes));
+    target.sliDurations?.observe(seconds);
+    const sizes = target.responseSizes;
+    return sizes === undefined ? response : withSize(response, (bytes) => sizes.observe(bytes));
   }
 
-  #target(info: RequestInfo): TargetSeries {
-    const { metrics, isKnown } = this.#parts;
-    const labels = targetLabels(info, isKnown(info));
-    const key = labels.join(' ');
+  #target(labels: readonly string[], dryRun: string): TargetSeries {
+    const key = labels.join(' ') + dryRun;
     const known = this.#targets.get(key);
     if (known !== undefined) return known;
+    const { metrics } = this.#parts;
+    const [verb] = labels;
     const series = {
-      labels,
-      requests: new Map<string, CounterSeries>(),
-      durations: metrics.durations.series(labels),
-      sliDurations: metrics.sliDurations.series(labels),
-      responseSizes: metrics.responseSizes.series(labels),
+      labels: [...labels, dryRun],
+      requests: new Map<number, CounterSeries>(),
+      durations: metrics.durations.series([...labels, dryRun]),
+      sliDurations: verb === 'WATCH' ? undefined : metrics.sliDurations.series(labels),
+      responseSizes:
+        verb === 'GET' || verb === 'LIST' ? metrics.responseSizes.series(labels) : undefined,
     };
     if (this.#targets.size >= TARGETS_MAX) this.#targets.clear();
     this.#targets.set(key, series);
     return series;
   }
 
-  #count({ labels, requests }: TargetSeries, dryRun: string, status: number): void {
-    const key = `${dryRun}${String(status)}`;
-    let series = requests.get(key);
+  #count({ labels, requests }: TargetSeries, status: number): void {
+    let series = requests.get(status);
     if (series === undefined) {
-      series = this.#parts.metrics.requests.series([...labels, dryRun, String(status)]);
-      requests.set(key, series);
+      series = this.#parts.metrics.requests.series([...labels, String(status)]);
+      requests.set(status, series);
     }
     series.increment();
   }
@@ -134,30 +141,3 @@ function logRequest(
 function causeOf(info: RequestInfo, { error }: RequestContext['record']): string | undefined {
   return carriesCredentials(info) ? error?.reason : error?.message;
 }
-
-/** Metric labels of a request. Clients choose paths, so unserved ones get empty labels. */
-export function targetLabels(info: RequestInfo, isKnown: boolean): readonly string[] {
-  const verb = VERBS.has(info.verb) ? info.verb.toUpperCase() : 'OTHER';
-  if (info.kind === 'nonResource' || !isKnown) return [verb, '', '', '', '', '', 'apiserver'];
-  const { group, version, resource, subresource } = info;
-  return [verb, group, version, resource, subresource, scopeOf(info), 'apiserver'];
-}
-
-function scopeOf({ isNamed, namespace }: ResourceRequestInfo): string {
-  if (isNamed) return 'resource';
-  return namespace === '' ? 'cluster' : 'namespace';
-}
-
-const VERBS = new Set([
-  'get',
-  'list',
-  'watch',
-  'create',
-  'update',
-  'patch',
-  'delete',
-  'deletecollection',
-  'head',
-  'post',
-  'put',
-]);

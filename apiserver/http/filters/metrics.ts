@@ -1,5 +1,6 @@
 /** Request metrics, under Kubernetes' names (K65). */
 import type { Counter, Gauge, Histogram, MetricsRegistry } from '../../../base/metrics';
+import { DURATION_BUCKETS } from '../../storage';
 
 /** The request metrics of one API server. */
 export interface ApiMetrics {
@@ -13,6 +14,8 @@ export interface ApiMetrics {
   readonly responseSizes: Histogram;
   readonly watchEvents: Counter;
   readonly watchEventSizes: Histogram;
+  /** From the opening of a watch to the end of its initial events (K15). */
+  readonly watchLists: Histogram;
   readonly terminations: Counter;
   readonly authentications: Counter;
   readonly authenticatedUsers: Counter;
@@ -23,13 +26,11 @@ export interface ApiMetrics {
   readonly auditRejections: Counter;
 }
 
-/** Labels that name a request's target, in the order of {@link ApiMetrics.durations}. */
+/** Labels that name a request's target. */
 const TARGET_LABELS = ['verb', 'group', 'version', 'resource', 'subresource', 'scope', 'component'];
 
-const DURATION_BUCKETS = [
-  0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45,
-  60,
-];
+const SLI_BUCKETS = DURATION_BUCKETS.filter((seconds) => seconds >= 0.05);
+const WATCH_LIST_BUCKETS = [0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 2, 4, 6, 8, 10, 15, 20, 30, 45, 60];
 const SIZE_BUCKETS = [1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9];
 const EVENT_SIZE_BUCKETS = [1024, 2048, 4096, 8192, 16_384, 32_768, 65_536, 131_072];
 
@@ -39,7 +40,6 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
     registry.histogram({ name: `apiserver_${name}`, help, labelNames: TARGET_LABELS, buckets });
   const counter = (name: string, help: string, ...labelNames: string[]): Counter =>
     registry.counter({ name, help, labelNames });
-  const eventLabels = ['group', 'version', 'resource'];
   return {
     registry,
     requests: registry.counter({
@@ -47,15 +47,16 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
       help: 'Requests completed, by target and HTTP code.',
       labelNames: [...TARGET_LABELS, 'dry_run', 'code'],
     }),
-    durations: targetHistogram(
-      'request_duration_seconds',
-      'Response latency; for long-running requests, until the headers.',
-      DURATION_BUCKETS,
-    ),
+    durations: registry.histogram({
+      name: 'apiserver_request_duration_seconds',
+      help: 'Response latency; for long-running requests, until the headers.',
+      labelNames: [...TARGET_LABELS, 'dry_run'],
+      buckets: DURATION_BUCKETS,
+    }),
     sliDurations: targetHistogram(
       'request_sli_duration_seconds',
-      'Response latency, excluding long-running requests.',
-      DURATION_BUCKETS,
+      'Response latency, excluding watches.',
+      SLI_BUCKETS,
     ),
     inFlight: registry.gauge({
       name: 'apiserver_current_inflight_requests',
@@ -69,10 +70,26 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
     }),
     longRunning: registry.gauge({
       name: 'apiserver_longrunning_requests',
-      help: 'Open watches and other long-running requests.',
+      help: 'Open watches.',
       labelNames: TARGET_LABELS,
     }),
-    responseSizes: targetHistogram('response_sizes', 'Response sizes in bytes.', SIZE_BUCKETS),
+    responseSizes: targetHistogram('response_sizes', 'Bytes of gets and lists.', SIZE_BUCKETS),
+    terminations: counter(
+      'apiserver_request_terminations_total',
+      'Requests terminated by the server.',
+      ...TARGET_LABELS,
+      'code',
+    ),
+    ...watchMetrics(registry),
+    ...accessCounters(counter),
+  };
+}
+
+function watchMetrics(
+  registry: MetricsRegistry,
+): Pick<ApiMetrics, 'watchEvents' | 'watchEventSizes' | 'watchLists'> {
+  const eventLabels = ['group', 'version', 'resource'];
+  return {
     watchEvents: registry.counter({
       name: 'apiserver_watch_events_total',
       help: 'Events sent to watchers.',
@@ -84,17 +101,12 @@ export function apiMetrics(registry: MetricsRegistry): ApiMetrics {
       labelNames: eventLabels,
       buckets: EVENT_SIZE_BUCKETS,
     }),
-    terminations: counter(
-      'apiserver_request_terminations_total',
-      'Requests terminated by the server.',
-      'verb',
-      'group',
-      'version',
-      'resource',
-      'component',
-      'code',
-    ),
-    ...accessCounters(counter),
+    watchLists: registry.histogram({
+      name: 'apiserver_watch_list_duration_seconds',
+      help: 'Time until initial events were sent.',
+      labelNames: [...eventLabels, 'scope'],
+      buckets: WATCH_LIST_BUCKETS,
+    }),
   };
 }
 
@@ -125,7 +137,7 @@ function accessCounters(
       'decision',
     ),
     auditEvents: counter('apiserver_audit_event_total', 'Audit events.'),
-    auditErrors: counter('apiserver_audit_error_total', 'Audit events dropped.'),
+    auditErrors: counter('apiserver_audit_error_total', 'Audit events dropped.', 'plugin'),
     auditRejections: counter(
       'apiserver_audit_requests_rejected_total',
       'Requests rejected because the audit log is behind.',

@@ -22,7 +22,7 @@ import { hasInitialEvents } from '../../machinery/list-options';
 import type { SlowCalls } from '../../webhook';
 import { textResponse } from '../encoding/respond';
 import { isProbe } from '../endpoints/health';
-import { targetLabels } from '../filters/measure';
+import { targetLabels } from '../filters/request-labels';
 import type { ApiMetrics } from '../filters/metrics';
 import type { Handler, KeptSeat, OpenContext, RequestContext } from '../request-context';
 import { isLongRunning } from '../request-info';
@@ -195,10 +195,9 @@ export class FlowControl {
     };
   }
 
-  #rejection({ info }: RequestContext, retryAfterSeconds: number): ApiResponse {
+  #rejection(context: RequestContext, retryAfterSeconds: number): ApiResponse {
     const { metrics, isKnown } = this.#parts;
-    const target = targetLabels(info, isKnown(info)).slice(0, 4);
-    metrics.terminations.increment([...target, 'apiserver', '429']);
+    metrics.terminations.increment([...targetLabels(context, isKnown(context.info)), '429']);
     const headers = { 'retry-after': String(retryAfterSeconds) };
     return textResponse(429, 'Too many requests, please try again later.', headers);
   }

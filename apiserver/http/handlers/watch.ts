@@ -10,7 +10,7 @@ import {
 import { groupResourceName, isEventResource } from '../../machinery/object';
 import { notAcceptable } from '../../machinery/status';
 import { PROTOBUF_TYPE } from '../../schema';
-import { targetLabels } from '../filters/measure';
+import { targetLabels } from '../filters/request-labels';
 import { ALL_FORMS, checkPartialKind, WITHOUT_TABLE } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
@@ -47,7 +47,7 @@ export async function handleWatch(
   const abort = (): void => end.abort(ABORTED);
   const cancelTimeout = parts.clock.after(timeoutMs, abort);
   const forget = parts.watches.add(abort);
-  const labels = targetLabels(context.info, true);
+  const labels = targetLabels(context, true);
   parts.metrics.longRunning.add(labels, 1);
   context.signal.addEventListener('abort', abort, { once: true });
   const release = (): void => {
@@ -67,7 +67,9 @@ export async function handleWatch(
       timeoutMs,
       trace: context.record,
       flow: context.flow,
-      afterInitialEvents: seat?.leave,
+      afterInitialEvents: selected.initialEventsEnd
+        ? timedList(labels, parts, seat?.leave)
+        : seat?.leave,
       beginConversion: seat && (() => seat.beginCall(groupResourceName(resource.definition))),
       signal: end.signal,
     });
@@ -107,4 +109,18 @@ function lifetimeMs(timeoutSeconds: number, parts: HandlerParts): number {
   if (timeoutSeconds < 0) return 0;
   const least = parts.limits.watchTimeoutMsMin;
   return least + parts.random.below(least);
+}
+
+/** Returns a function that records the time until the end of a watch's initial events (K15). */
+function timedList(
+  [, group = '', version = '', resource = '', , scope = '']: readonly string[],
+  { clock, metrics }: HandlerParts,
+  then: (() => void) | undefined,
+): () => void {
+  const openedMs = clock.monotonicMs();
+  return () => {
+    const seconds = (clock.monotonicMs() - openedMs) / 1000;
+    metrics.watchLists.observe([group, version, resource, scope], seconds);
+    then?.();
+  };
 }
