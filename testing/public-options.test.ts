@@ -376,6 +376,7 @@ t.test('the handle of a cluster, and Pod rules', async (t) => {
   await checkRows(t, [
     ['timeoutMs', (o) => cluster.leader(o)],
     ['timeoutMs', (o) => cluster.restart('replica-1', o)],
+    ['offsetMs', (o) => cluster.inject('move-clock', o)],
     ['groups', (o) => cluster.addUser(beside({ name: 'dev' }, o))],
     ['name', (o) => cluster.link(o)],
     ['key', (o) => cluster.history(beside({ key: 'a' }, o))],

@@ -61,6 +61,10 @@ export class ClusterHost {
     return this.#injector.inject(name, options);
   }
 
+  drawApiServer(seed: InjectOptions['seed']): string | undefined {
+    return this.#injector.drawApiServer(seed);
+  }
+
   injectable(): readonly InjectableFault[] {
     return this.#injector.injectable();
   }

@@ -1,7 +1,7 @@
 /** Injects the table's faults into a cluster on request, and undoes them in any order. */
 import { CommandError } from '../../base/failure';
 import { systemRandom } from '../../base/node';
-import { SeededRandom } from '../../base/ports/random';
+import { SeededRandom, type Random } from '../../base/ports/random';
 import type { FaultyCluster } from './faulty-cluster';
 import type { InjectableFault, InjectedFault, InjectOptions } from './injection';
 import { checkRequest, obstacleOf } from './table/check-request';
@@ -18,6 +18,10 @@ interface Active {
   readonly fault: NamedFault;
   readonly ongoing: Ongoing;
   lifting?: Promise<void>;
+}
+
+function randomOf(seed: InjectOptions['seed']): Random {
+  return seed === undefined ? systemRandom().random : new SeededRandom(String(seed));
 }
 
 /** The injected faults of a cluster in which nothing restarts by itself. */
@@ -42,6 +46,12 @@ export class Injector {
       const obstacle = obstacleOf(fault, this.#cluster);
       return { name, group, summary, lastsMs, isAlone, ...(obstacle && { obstacle }) };
     });
+  }
+
+  /** The API server at which a fault with this seed is aimed; undefined if there is none. */
+  drawApiServer(seed: InjectOptions['seed']): string | undefined {
+    const { apiServers } = this.#cluster;
+    return apiServers.length === 0 ? undefined : randomOf(seed).pick(apiServers);
   }
 
   /** Resolves when the fault is in force, or when the change that it consists of is complete. */
@@ -82,8 +92,7 @@ export class Injector {
   async #begin(fault: NamedFault, given: InjectOptions): Promise<Injection> {
     const cluster = this.#cluster;
     const leader = await this.#leaderFor(fault, given);
-    const random =
-      given.seed === undefined ? systemRandom().random : new SeededRandom(String(given.seed));
+    const random = randomOf(given.seed);
     const ongoing = await fault.begin({ cluster, random, given, leader: () => leader });
     await ongoing.done;
     await cluster.conditions.inForce();

@@ -7,6 +7,7 @@ import { POD_RULE_EFFECTS } from '../../cli/commands/pod-rule/command';
 import { STORE_ACTIONS, STORE_OPTION_TYPES } from '../../store/faults/hub/spec';
 import { POD_RULE_ACTIONS, POD_RULE_OPTION_TYPES } from '../../workloads/rules/spec';
 import { code, fromHelp, page, table } from './markdown';
+import { memberFaultsSection } from './member-faults';
 
 type Action = ActionOptions<string> & Partial<Record<'verbs' | 'operations', readonly string[]>>;
 
@@ -31,6 +32,7 @@ export function actionsPage(program: Command): string {
     actionTable(STORE_FAULT_EFFECTS, STORE_ACTIONS, 'operations'),
     '### Options of store faults',
     optionTable(STORE_OPTION_TYPES, addCommand(program, 'fault')),
+    ...memberFaultsSection(),
     '## Pod rules',
     'A Pod rule decides what the simulated containers that it matches do. A test passes a ' +
       '[`PodRuleSpec`](testing.md#podrulespec) to [`pods`](testing.md#pods), and a script runs ' +

@@ -102,6 +102,9 @@ export const ROWS: readonly Row[] = [
   ['cluster-test/differential/runc/', 'workloads'],
   ['cluster-test/end-to-end/operators/', 'workloads'],
 
+  ['testing/faults/disk/', 'store', 'raft', 'library', 'testing', 'commands'],
+  ['testing/faults/', 'testing', 'store', 'commands', 'docs'],
+  ['testing/cluster/handle/inject-calls', 'testing', 'docs'],
   ['testing/memory/', 'testing', 'workloads', 'apiserver', 'commands'],
   ['testing/', 'testing', 'workloads', 'commands'],
   ['ui/server/', 'testing', 'commands'],

@@ -35,7 +35,12 @@ export function injectCalls(session: Session): Pick<StoreCluster, 'inject' | 'in
       checkRunning('inject');
       checkArgument('inject', 'name', name, STRING);
       rejectExtra('inject', extra, 'Pass all options as one object.');
-      const options = checkFields('inject', given, INJECT_RULES);
+      let options = checkFields('inject', given, INJECT_RULES);
+      if (name === 'kill-apiserver' && options.member === undefined) {
+        // The handle's own calls must leave that server before it dies.
+        const member = await thread.call('drawApiServer', options.seed);
+        options = { ...options, ...(member !== undefined && { member }) };
+      }
       const { id, ...injected } = await session.during(
         () => thread.call('inject', name, options),
         options.member,

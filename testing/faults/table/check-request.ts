@@ -11,7 +11,7 @@ import { FAULTS } from './table';
 type Members = Pick<FaultyCluster, 'replicas' | 'apiServers' | 'disks' | 'checkName'>;
 
 /** The options that a fault takes, apart from `seed`. */
-export function optionsOf({ member, takes = [] }: NamedFault): readonly string[] {
+function optionsOf({ member, takes = [] }: NamedFault): readonly string[] {
   return member === undefined ? takes : ['member', ...takes];
 }
 
