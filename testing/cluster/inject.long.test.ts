@@ -241,7 +241,8 @@ async function recovered(t: Test): Promise<void> {
 
 t.setTimeout(900_000);
 t.before(async () => {
-  cluster = await startCluster({ controllers: false });
+  // With shorter timeouts, a busy machine would change the leader by itself.
+  cluster = await startCluster({ controllers: false, profile: 'default' });
   store = cluster.connect();
 });
 t.teardown(() => cluster.stop());

@@ -96,7 +96,10 @@ t.test('two processes are connected only while no cut holds either direction', a
 
 t.test('a process runs again only when its last hold is lifted', async (t) => {
   const calls: string[] = [];
-  const methods = ['kill', 'start', 'pause', 'resume'].map((name) => [name, () => calls.push(name)]);
+  const methods = ['kill', 'start', 'pause', 'resume'].map((name) => [
+    name,
+    () => calls.push(name),
+  ]);
   const child = Object.fromEntries(methods) as SupervisedChild;
   const holds = new Holds((name) => (name === 'a' ? child : undefined));
   const [first, second] = [holds.pause('a'), holds.pause('a')];

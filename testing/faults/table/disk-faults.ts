@@ -1,4 +1,5 @@
 /** Slow, failing and full disks. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { CommandError } from '../../../base/failure';
 import type { ReplicaDisks } from '../disk/replica-disks';
 import type { Fault, NamedFault, Ongoing, Scene } from './fault';
@@ -7,6 +8,8 @@ import { restartEach } from './process-faults';
 import { described, leaderOf, oneOf, severalOf } from './victims';
 
 const MIB = 1024 * 1024;
+const REINSTATE_MS = 10_000;
+const RETRY_MS = 100;
 const group = 'disks';
 
 /** For a fault that is skipped where file operations cannot be intercepted. */
@@ -30,10 +33,17 @@ export async function disksOf(scene: Scene, names: readonly string[]): Promise<R
   const leader = scene.leader();
   // One that another fault holds down needs its disk before it starts.
   await restartEach(scene, moved, (name) => disks.prepare(name, cluster.directoryOf(name)));
-  if (leader !== undefined && moved.includes(leader) && cluster.replicas.length > 1) {
-    await transfer(cluster, leader).catch(() => undefined);
-  }
+  if (leader !== undefined && moved.includes(leader)) await reinstate(scene, leader);
   return disks;
+}
+
+/** Tries for a while, since a replica that has just started must catch up first. */
+async function reinstate({ cluster }: Scene, leader: string): Promise<void> {
+  const deadlineMs = performance.now() + REINSTATE_MS;
+  while (performance.now() < deadlineMs && !cluster.holds.isHeld(leader)) {
+    if ((await cluster.leader(0).catch(() => undefined)) === leader) return;
+    await transfer(cluster, leader).catch(() => pause(RETRY_MS));
+  }
 }
 
 async function exhaustSpace(scene: Scene): Promise<Ongoing> {

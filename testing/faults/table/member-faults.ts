@@ -1,6 +1,7 @@
 /** Operator actions on a serving cluster: membership changes and leadership transfer. */
+import { transferLeadership } from '../../../admin/transfer';
 import { CommandError } from '../../../base/failure';
-import { insistOnKeelson, runKeelson } from '../command';
+import { insistOnKeelson } from '../command';
 import type { FaultyCluster } from '../faulty-cluster';
 import { underway, type NamedFault, type Scene } from './fault';
 import { described, followerOf, oneOf } from './victims';
@@ -12,9 +13,8 @@ function changeMember({ dataDir, closed }: FaultyCluster, ...args: string[]): Pr
 }
 
 /** Makes a replica the leader. It may be refused, for example while another fault is active. */
-export function transfer({ dataDir, closed }: FaultyCluster, name: string): Promise<string> {
-  const args = ['transfer-leadership', '--to', name, '--data-dir', dataDir];
-  return runKeelson(args, { signal: closed });
+export function transfer({ dataDir }: FaultyCluster, to: string): Promise<unknown> {
+  return transferLeadership({ dataDir, to });
 }
 
 /** Adds a replica as a learner, and returns its name. */
