@@ -57,6 +57,7 @@ export type {
   StoreFaults,
   StoreFaultSpec,
   StoreFaultStatus,
+  StoreFinding,
   StoreMatch,
   StoreOperation,
   StoreRequest,

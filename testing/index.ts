@@ -31,6 +31,7 @@ export type { FindingsOptions, MinimalRolesOptions, RequestFilter } from './cont
 export type { StoreFaultCalls } from './cluster/handle/store-fault-calls';
 export type { Fault, Faults, Held } from './control/faults';
 export type { Nodes, PodRule, Pods } from './control/pod-rules';
+export type { HeldLock } from '../store/faults/contract';
 export type { WaitOptions } from '../base/faults/handle';
 export { explore, type ExploreOptions, type ExploreResult } from './explore/start-exploration';
 export type {

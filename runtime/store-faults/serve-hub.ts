@@ -10,6 +10,7 @@ import type { Call, Outcome } from '../../base/node/thread/messages';
 import type { Clock } from '../../base/ports/clock';
 import { openStoreAccess } from '../../setup/connect/store-access';
 import { finalError } from '../../store/errors';
+import { offerFindings } from '../../store/faults/hub/findings';
 import { FaultHub } from '../../store/faults/hub/hub';
 import type { HubMessage, MemberMessage, MemberPort } from '../../store/faults/messages';
 import { createKvClient, type KvClient } from '../../store/wire';
@@ -36,6 +37,7 @@ export async function serveHub({ held, clock, log }: HubSite): Promise<{ close()
   const warn = (message: string, fields?: object): void =>
     log(`warning: ${message}: ${JSON.stringify(fields)}`);
   const hub = new FaultHub({ store, clock, logger: { warn } });
+  offerFindings(hub, clock);
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);

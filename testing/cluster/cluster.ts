@@ -1,8 +1,9 @@
 /** The interfaces of a cluster that `startCluster` started. */
-import type { ObjectHistory, ObjectQuery } from '../../apiserver/control';
+import type { Finding, ObjectHistory, ObjectQuery } from '../../apiserver/control';
 import type { StoreClient } from '../../store/client';
+import type { StoreFinding } from '../../store/faults/contract';
 import type { ApiAccess } from '../client/api-access';
-import type { ControlApi } from '../control/control-api';
+import type { ControlApi, FindingsOptions } from '../control/control-api';
 import type { FaultName, InjectableFault, InjectedFault, InjectOptions } from '../faults/injection';
 import type { UserOptions } from '../options';
 import type { StoreFaultCalls } from './handle/store-fault-calls';
@@ -54,9 +55,12 @@ export interface StoreCluster extends StoreFaultCalls {
  * A replicated cluster with the Kubernetes API, accessed as its administrator. The handle's own
  * calls use the first API server that is live.
  */
-export interface Cluster extends StoreCluster, ApiAccess, Omit<ControlApi, 'clock' | 'history'> {
+export interface Cluster
+  extends StoreCluster, ApiAccess, Omit<ControlApi, 'clock' | 'history' | 'findings'> {
   /** `apiserver-1`, … */
   readonly apiservers: readonly string[];
+  /** Likely bugs of the API's clients, and then those of the store's. */
+  findings(options?: FindingsOptions): Promise<(Finding | StoreFinding)[]>;
   /** Issues a client certificate. The user has no permissions until RBAC grants some. */
   addUser(user: UserOptions): Promise<ApiAccess>;
   /** Opens a way to the store and the API for one client, which the test can cut, slow and reset. */

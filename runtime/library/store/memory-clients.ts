@@ -10,6 +10,7 @@ import type { Network } from '../../../base/ports/network';
 import type { Random } from '../../../base/ports/random';
 import { StoreClient } from '../../../store/client';
 import type { CallHub } from '../../../store/faults/hub/calls';
+import { offerFindings } from '../../../store/faults/hub/findings';
 import { FaultHub } from '../../../store/faults/hub/hub';
 import { joinInThread } from '../../../store/faults/hub/in-thread';
 import type { HubLine } from '../../../store/faults/member/hub-line';
@@ -84,6 +85,7 @@ export class MemoryClients implements MemoryParts {
     if (this.#started !== undefined) return this.#started;
     const { store, clock, logger } = this.#options;
     const hub = new FaultHub({ store: () => store, clock, logger });
+    offerFindings(hub, clock);
     const line = joinInThread(hub);
     const isComplete = this.#adoptMain(hub, line);
     // Only a store that has ended fails it, and no call may be waiting.

@@ -3,7 +3,12 @@ import { checkArgument, STRING } from '../../../base/arguments/check-fields';
 import { faultsHandle } from '../../../base/faults/handle';
 import { finalError } from '../../../store/errors';
 import type { StoreClient } from '../../../store/client';
-import type { StoreFaults, StoreRequest, StoreRequestFilter } from '../../../store/faults/contract';
+import type {
+  StoreFaults,
+  StoreFinding,
+  StoreRequest,
+  StoreRequestFilter,
+} from '../../../store/faults/contract';
 import { faultCallsOf, type CallHub } from '../../../store/faults/hub/calls';
 import { OpenedStore, type RunningStore } from './opened-store';
 
@@ -38,6 +43,11 @@ export class MemoryStore extends OpenedStore {
   /** The last 5,000 requests, oldest first. The log starts with the first fault or `connect`. */
   async requests(filter?: StoreRequestFilter): Promise<StoreRequest[]> {
     return (await this.#open('requests').callHub('requests', [filter])) as StoreRequest[];
+  }
+
+  /** The mistakes of this store's clients, since the first fault or `connect`. */
+  async findings(): Promise<StoreFinding[]> {
+    return (await this.#open('findings').callHub('findings', [])) as StoreFinding[];
   }
 
   // eslint-disable-next-line @typescript-eslint/no-misused-promises -- it works unawaited too

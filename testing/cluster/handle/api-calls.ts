@@ -39,6 +39,10 @@ export function withApi(store: StoreCluster, session: Session, api: ApiInfo): Cl
     // The thread gives every link of such a cluster a kubeconfig.
     link: store.link.bind(store) as Cluster['link'],
     history: history as Cluster['history'],
+    findings: async (options) => [
+      ...(await control.findings(options)),
+      ...(await store.findings()),
+    ],
     addUser: async (user) => {
       checkRunning('addUser');
       const checked = checkUser(user);

@@ -1,7 +1,14 @@
 /** The calls of a cluster's handle that reach the hub of its store faults. */
+import type { Finding } from '../../../apiserver/control';
 import { faultsHandle } from '../../../base/faults/handle';
 import { hubIn } from '../../../runtime/store-faults/call-hub';
-import type { StoreFaults, StoreRequest, StoreRequestFilter } from '../../../store/faults/contract';
+import type {
+  HeldLock,
+  StoreFaults,
+  StoreFinding,
+  StoreRequest,
+  StoreRequestFilter,
+} from '../../../store/faults/contract';
 import { faultCallsOf, type CallHub } from '../../../store/faults/hub/calls';
 
 /** What a cluster offers with `enableFaults`. */
@@ -10,6 +17,10 @@ export interface StoreFaultCalls {
   readonly storeFaults: StoreFaults;
   /** The last 5,000 requests of the store's clients, oldest first. */
   storeRequests(filter?: StoreRequestFilter): Promise<StoreRequest[]>;
+  /** The mistakes of the store's clients, such as a write after the loss of a lock, and the API's. */
+  findings(): Promise<(StoreFinding | Finding)[]>;
+  /** Who holds a lock or leads an election. */
+  locks(): Promise<HeldLock[]>;
 }
 
 /** Implements {@link StoreFaultCalls}. `checkRunning` throws after the cluster's stop. */
@@ -25,5 +36,7 @@ export function storeFaultCalls(
     storeFaults: faultsHandle('storeFaults', (method) => faultCallsOf(hubFor(method))),
     storeRequests: async (filter) =>
       (await hubFor('storeRequests')('requests', [filter])) as StoreRequest[],
+    findings: async () => (await hubFor('findings')('findings', [])) as StoreFinding[],
+    locks: async () => (await hubFor('locks')('locks', [])) as HeldLock[],
   };
 }
