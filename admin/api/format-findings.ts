@@ -1,28 +1,36 @@
 /** Findings as text for a terminal or a log. */
 import type { Finding, FindingPage } from '../../apiserver/control/finding-contract';
 import { escapeControls } from '../../base/encoding/escape-controls';
+import type { StoreFinding } from '../../store/faults/contract';
 
 const NAMES_LISTED = 3;
 
+/** An API server's findings, and those about the store's clients. */
+export interface AllFindings extends FindingPage {
+  readonly store?: readonly StoreFinding[];
+}
+
 /** One paragraph per cause: the same finding on further objects adds only their names. */
-export function formatFindings(page: FindingPage): string {
-  const { items, workloads = [], differences = [], truncated } = page;
+export function formatFindings(page: AllFindings): string {
+  const { items, workloads = [], differences = [], store = [], truncated } = page;
   const groups = new Map<string, [Finding, ...Finding[]]>();
   for (const finding of [...workloads, ...items, ...differences]) {
     const cause = causeOf(finding);
     if (groups.get(cause)?.push(finding) === undefined) groups.set(cause, [finding]);
   }
-  const paragraphs = [...groups.values()].map(
-    ([{ kind, message, evidence, remedy }, ...others]) => [
-      `${kind}: ${message}`,
-      ...[...evidence, ...alsoLine(others), ...(remedy ? [remedy] : [])].map(
-        (line) => `    ${line}`,
-      ),
-    ],
-  );
+  const paragraphs = [
+    ...groups.values().map(([first, ...others]) => paragraphOf(first, others)),
+    ...store.map((finding) => paragraphOf(finding, [])),
+  ];
   for (const kind of truncated)
     paragraphs.push([`${kind}: there were more than the server keeps.`]);
   return paragraphs.map((lines) => lines.map(escapeControls).join('\n')).join('\n\n');
+}
+
+function paragraphOf(finding: Finding | StoreFinding, others: readonly Finding[]): string[] {
+  const { kind, message, evidence, remedy } = finding;
+  const details = [...evidence, ...alsoLine(others), ...(remedy ? [remedy] : [])];
+  return [`${kind}: ${message}`, ...details.map((line) => `    ${line}`)];
 }
 
 function causeOf({ kind, clients, resource, field, message, remedy, evidence }: Finding): string {

@@ -126,7 +126,7 @@ export class Control implements Interceptor {
     // A request that a reset has released belongs to the log that the reset cleared.
     if (context.record.faults?.some((id) => this.#faults.wasAborted(id)) === true) return;
     this.#logOf(context).add(context, status, latencyMs);
-    if (!this.#isController(context)) this.#findings?.onResponse(context, status);
+    if (!this.#isController(context)) this.#findings?.onResponse(context, status, latencyMs);
   }
 
   /** Ends everything that would delay a shutdown. */

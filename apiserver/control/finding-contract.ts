@@ -11,6 +11,8 @@ export const CLIENT_KINDS = [
   'stuck-finalizer',
   'rbac-denied',
   'broken-migration',
+  'retry-without-pause',
+  'compacted-watch-repeated',
 ] as const;
 
 /**
@@ -58,7 +60,7 @@ export interface Finding extends FindingTarget {
   readonly kind: FindingKind;
   /** One sentence that names the client, the object and the field. */
   readonly message: string;
-  /** What to do about a finding of a workload or a migration. Empty if that is not known. */
+  /** What to do about it, for some kinds. Empty if that is not known. */
   readonly remedy?: string;
   /** Two for a fight, none for a workload, otherwise one. */
   readonly clients: readonly FindingClient[];

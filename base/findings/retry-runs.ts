@@ -36,6 +36,7 @@ interface Repeats {
 export class RetryRuns {
   readonly #requests = new RecentTable<string, Repeats>(REQUESTS_MAX);
 
+  /** It may be called as late as the request's end. */
   onRequest(key: string, timeMs: number): void {
     const known = this.#requests.get(key);
     if (known === undefined) {
@@ -43,9 +44,9 @@ export class RetryRuns {
       this.#requests.set(key, { ...repeats, last: [] });
       return;
     }
-    known.isConcurrent ||= known.inFlight > 0;
-    known.inFlight += 1;
     const gapMs = timeMs - (known.last.at(-1)?.timeMs ?? -Infinity);
+    known.isConcurrent ||= known.inFlight > 0 || gapMs < 0;
+    known.inFlight += 1;
     if (gapMs >= PAUSE_MS) Object.assign(known, { count: 0, atOnce: 0, startMs: timeMs });
     else if (gapMs < AT_ONCE_MS) known.atOnce += 1;
   }

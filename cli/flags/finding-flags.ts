@@ -4,11 +4,14 @@ import {
   CLIENT_KINDS,
   DIFFERENCE_KINDS,
   WORKLOAD_KINDS,
-  type FindingKind,
 } from '../../apiserver/control/finding-contract';
+import { STORE_FINDING_KINDS } from '../../store/faults/contract';
 import { intervalMs } from './parsers';
 
-const KINDS = [...CLIENT_KINDS, ...WORKLOAD_KINDS, ...DIFFERENCE_KINDS];
+const KINDS = [
+  ...new Set([...CLIENT_KINDS, ...STORE_FINDING_KINDS, ...WORKLOAD_KINDS, ...DIFFERENCE_KINDS]),
+];
+type FindingKind = (typeof KINDS)[number];
 /** The kinds that `all` selects. `limitation` would fail most runs that have containers. */
 const ALL = KINDS.filter((kind) => kind !== 'limitation');
 

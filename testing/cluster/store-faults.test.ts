@@ -86,6 +86,27 @@ t.test(
   },
 );
 
+t.test('a write after the loss of a lock is a finding, also in a shell', async (t) => {
+  const links = [await cluster.link({ name: 'old' }), await cluster.link({ name: 'new' })] as const;
+  await using old = connectAt(links[0], await follower());
+  await using next = connectAt(links[1], await cluster.leader());
+  const { leaseId } = await old.lock('ledger', { ttlSeconds: 60 });
+  t.match(await cluster.locks(), [{ client: 'old', name: 'ledger', leaseId, ttlSeconds: 60 }]);
+  await cluster.storeFaults.add({ match: { client: 'old' }, action: 'expire-lease' });
+  await next.lock('ledger');
+  await next.put('balance', '1');
+  t.strictSame(await cluster.findings(), []);
+  await old.put('balance', '2');
+  t.match(await cluster.findings(), [
+    { kind: 'write-without-lock', client: 'old', key: 'balance' },
+  ]);
+  const shown = keelson(cluster.dataDir, 'findings --fail-on-findings write-without-lock');
+  t.match(await shown.catch((error: unknown) => error), {
+    code: 1,
+    stdout: /^write-without-lock: old wrote "balance" after it had lost the lock "ledger"/,
+  });
+});
+
 t.test('through a follower, a late write meets its fence, and a watch expires', async (t) => {
   await using link = await cluster.link({ name: 'holder' });
   await using store = connectAt(link, await follower());

@@ -25,6 +25,16 @@ export interface SeenResponse {
   readonly conflict: ApiError | undefined;
 }
 
+/** A request and its status, also if a fault has failed it. A watch's ERROR event is a second one. */
+export interface SeenExchange {
+  readonly sighting: () => Sighting;
+  readonly verb: string;
+  readonly query: URLSearchParams;
+  readonly status: number;
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
 /**
  * Finds one kind of bug. It lives until the next reset, runs no timer, and bounds its tables. It is
  * not told of writes, conflicts and watches of Leases and Events, which clients repeat by design.
@@ -32,6 +42,7 @@ export interface SeenResponse {
 export interface Detector {
   onWrite?(write: SeenWrite, scope: DetectorScope): void;
   onResponse?(response: SeenResponse, scope: DetectorScope): void;
+  onExchange?(exchange: SeenExchange, scope: DetectorScope): void;
   onWatchOpened?(sighting: Sighting, query: URLSearchParams, scope: DetectorScope): void;
   /** `how` is "was closed" or "failed: …". Not called if a fault hit the watch. */
   onWatchEnded?(sighting: Sighting, query: URLSearchParams, how: string): void;

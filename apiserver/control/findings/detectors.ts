@@ -3,8 +3,10 @@ import { BrokenMigrations } from './broken-migrations';
 import { ConflictStorms } from './conflict-storms';
 import { Denials } from './denials';
 import type { Detector } from './detector';
+import { ExpiredWatches } from './expired-watches';
 import { Fights } from './fights';
 import type { ClientKind } from '../finding-contract';
+import { HastyRetries } from './hasty-retries';
 import { HotLoops } from './hot-loops';
 import { RelistStorms } from './relist-storms';
 import { StuckFinalizers } from './stuck-finalizers';
@@ -18,4 +20,6 @@ export const DETECTORS: Readonly<Record<ClientKind, new () => Detector>> = {
   'stuck-finalizer': StuckFinalizers,
   'rbac-denied': Denials,
   'broken-migration': BrokenMigrations,
+  'retry-without-pause': HastyRetries,
+  'compacted-watch-repeated': ExpiredWatches,
 };

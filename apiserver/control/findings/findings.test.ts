@@ -199,6 +199,45 @@ t.test('injected failures are no findings', async (t) => {
   t.same(await messages(), []);
 });
 
+t.test('a long run of retries needs pauses, unless the server has not failed', async (t) => {
+  const read = () => send('op', 'GET', MAP);
+  await repeat(1000, 1, () => send('op', 'GET', `${MAPS}/absent`));
+  await api.post('/keelson/v1/faults', { action: 'error', code: 503, match: { user: 'op-user' } });
+  await repeat(1000, 5, read);
+  api.clock.advance(100);
+  await repeat(999, 1, read);
+  t.same(await messages(), []);
+  await read();
+  t.same(await messages(), [
+    'op (user op-user) sent a failing get of configmaps default/a 1000 times in 1.0 s, without a pause.',
+  ]);
+});
+
+t.test('an expired resourceVersion must not be watched again without a list', async (t) => {
+  const match = { user: 'op-user', verb: 'watch' };
+  await api.post('/keelson/v1/faults', { action: 'error', code: 410, match });
+  const watch = () => send('op', 'GET', `${MAPS}?watch=true&resourceVersion=2`);
+  await repeat(9, 500, () => watch().then(() => send('op', 'GET', MAPS)));
+  await repeat(4, 500, watch);
+  t.same(await messages(), []);
+  await watch();
+  t.same(await messages(), [
+    'op (user op-user) tried 5 times to watch configmaps in default from the expired resourceVersion 2.',
+  ]);
+});
+
+t.test('a watch that ends with a 410 event counts as expired too', async (t) => {
+  await repeat(3, 0, (i) => patch('test', MAP, { data: { i: String(i) } }));
+  await api.post('/keelson/v1/faults', { action: 'compact', match: { user: 'op-user' } });
+  await repeat(5, 500, async () => {
+    const url = `${MAPS}?watch=true&resourceVersion=2`;
+    const watch = await api.watch(url, { headers: headersOf('op') });
+    t.match(await watch.next(), { type: 'ERROR', object: { code: 410 } });
+    await watch.ended();
+  });
+  t.match((await page()).items, [{ kind: 'compacted-watch-repeated', count: 5 }]);
+});
+
 t.test('a finalizer is a finding while it blocks a deletion', async (t) => {
   await patch('op', MAP, {
     metadata: { finalizers: ['example.com/clean', 'kubernetes.io/pvc-protection'] },

@@ -1,4 +1,5 @@
 /** Tells every detector what the clients of one API server do, and serves the findings. */
+import { steadyTime } from '../../../base/findings/steady-time';
 import type { Clock } from '../../../base/ports/clock';
 import {
   booleanQuery,
@@ -35,6 +36,7 @@ class Scope implements DetectorScope {
 /** Observes clients. It runs no timer, and all its tables are bounded. */
 export class Findings {
   readonly #clock: Clock;
+  readonly #steadyMs: () => number;
   readonly #dependencies: ControlDependencies;
   readonly #beforeReset = new FindingList();
   readonly #differencesBeforeReset = new FindingList();
@@ -43,6 +45,7 @@ export class Findings {
   constructor(dependencies: ControlDependencies) {
     this.#dependencies = dependencies;
     this.#clock = dependencies.clock;
+    this.#steadyMs = steadyTime(dependencies.clock);
   }
 
   onWrite(context: RequestContext, write: ObservedWrite): void {
@@ -59,7 +62,8 @@ export class Findings {
     if (seen.isChange && scope.hasClients) scope.changes.add(seen.sighting.timeMs);
   }
 
-  onResponse(context: RequestContext, status: number): void {
+  onResponse(context: RequestContext, status: number, latencyMs: number): void {
+    this.#onExchange(context, status, this.#steadyMs() - latencyMs);
     const { record, request } = context;
     const scope = this.#scope;
     const timeMs = this.#clock.wallMs();
@@ -86,9 +90,11 @@ export class Findings {
     const { query } = context.request;
     const sighting = sightingOf(context, this.#clock.wallMs());
     for (const each of this.#scope.detectors) each.onWatchOpened?.(sighting, query, this.#scope);
+    const openedMs = this.#steadyMs();
     // A watch outlives resets, and must not keep the detectors of its own time alive.
     const onEnd = (): void => {
       const { error, faults } = context.record;
+      if (error?.code === 410) this.#onExchange(context, error.code, openedMs);
       if (faults !== undefined) return;
       const how = error === undefined ? 'was closed' : `failed: ${error.message}`;
       const atEnd = { ...sighting, timeMs: this.#clock.wallMs() };
@@ -134,6 +140,18 @@ export class Findings {
         };
       },
     };
+  }
+
+  #onExchange(context: RequestContext, status: number, startMs: number): void {
+    const seen = {
+      sighting: () => sightingOf(context, this.#clock.wallMs()),
+      verb: context.info.verb,
+      query: context.request.query,
+      status,
+      startMs,
+      endMs: this.#steadyMs(),
+    };
+    for (const each of this.#scope.detectors) each.onExchange?.(seen, this.#scope);
   }
 
   #differences(acrossResets: boolean): FindingPage {

@@ -1,7 +1,7 @@
 /** Where the faults of `keelson fault` are: in an API server, or in the hub of the store. */
 import { ControlClient } from '../../../admin/api/client';
 import { apiFaultCalls } from '../../../admin/api/fault-calls';
-import { findControlTarget } from '../../../admin/api/target';
+import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
 import type { FaultStatus } from '../../../apiserver/control';
 import { CommandError } from '../../../base/failure';
 import type { FaultCalls } from '../../../base/faults/handle';
@@ -54,16 +54,31 @@ export async function onAll(
   call: (faults: Faults) => Promise<Status[]>,
 ): Promise<Status[]> {
   if (flags.store === true) return call(storeFaults(flags));
+  const { ofApi, ofStore } = await askAll(
+    flags,
+    () => call(apiFaults(flags)),
+    () => call(storeFaults(flags)),
+  );
+  return [...(ofApi ?? []), ...(ofStore ?? [])];
+}
+
+/** Asks the API and the store's hub, as far as the flags' cluster has them. */
+export async function askAll<OfApi, OfStore>(
+  flags: TargetOptions,
+  askApi: () => Promise<OfApi>,
+  askStore: () => Promise<OfStore>,
+): Promise<{ readonly ofApi?: OfApi; readonly ofStore?: OfStore }> {
   // A context of `keelson kind` leads to another cluster than that of the data directory.
   const isElsewhere = flags.kubeconfig !== undefined || flags.context?.startsWith('kind-') === true;
   const up = isElsewhere ? undefined : readUpFile(dataPaths(flags.dataDir).up);
-  if (up?.etcd === undefined) return call(apiFaults(flags));
-  if (up.processes.every(({ role }) => role === 'replica')) return call(storeFaults(flags));
-  const ofApi = await call(apiFaults(flags));
-  const ofStore = await call(storeFaults(flags)).catch((error: unknown) => {
+  if (up?.etcd === undefined) return { ofApi: await askApi() };
+  if (up.processes.every(({ role }) => role === 'replica')) return { ofStore: await askStore() };
+  const ofApi = await askApi();
+  try {
+    return { ofApi, ofStore: await askStore() };
+  } catch (error) {
     // `keelson serve` has only the API's.
-    if (error instanceof NoHubError) return [];
+    if (error instanceof NoHubError) return { ofApi };
     throw error;
-  });
-  return [...ofApi, ...ofStore];
+  }
 }

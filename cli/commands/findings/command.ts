@@ -12,7 +12,9 @@ export function registerFindings(program: Command): void {
     .description(
       'Show likely bugs of clients and workloads.\n\n' +
         'Hot loops, clients that revert each other, storms of conflicts or relists, finalizers ' +
-        'that are not removed, and requests that RBAC denied. With --workloads, also what is ' +
+        'that are not removed, and requests that RBAC denied. Also the mistakes of the ' +
+        "store's clients. " +
+        'With --workloads, also what is ' +
         'not Ready and why, and mistakes in Services, probes, volumes and budgets. ' +
         'Needs an in-memory server or ' +
         '--enable-faults, and cluster-admin.',

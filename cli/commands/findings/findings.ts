@@ -3,10 +3,14 @@ import type { FindingPage } from '../../../apiserver/control';
 import { CLIENT_KINDS } from '../../../apiserver/control/finding-contract';
 import { ControlClient, type CallOptions } from '../../../admin/api/client';
 import type { ControlTarget } from '../../../setup/kubeconfig/control-target';
-import { formatFindings } from '../../../admin/api/format-findings';
+import { formatFindings, type AllFindings } from '../../../admin/api/format-findings';
 import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
+import { hubIn } from '../../../runtime/store-faults/call-hub';
+import { dataPaths } from '../../../setup/data-dir/data-directory';
+import { STORE_FINDING_KINDS, type StoreFinding } from '../../../store/faults/contract';
 import type { FindingFlags } from '../../flags/finding-flags';
 import { printError, printJson, printLines } from '../../output/print';
+import { askAll } from '../fault/targets';
 
 export interface FindingsFlags extends TargetOptions, FindingFlags {
   readonly acrossResets?: boolean;
@@ -15,9 +19,21 @@ export interface FindingsFlags extends TargetOptions, FindingFlags {
 
 /** Sets the exit code as `--fail-on-findings` asks. */
 export async function runFindings(flags: FindingsFlags): Promise<void> {
-  const target = findControlTarget(flags);
-  const page = await fetchFindings(target, flags);
-  await warnIfUnfindable(target, flags);
+  const askApi = async (): Promise<FindingPage> => {
+    const target = findControlTarget(flags);
+    const page = await fetchFindings(target, flags);
+    await warnIfUnfindable(target, flags);
+    return page;
+  };
+  const askStore = async (): Promise<StoreFinding[]> =>
+    (await hubIn(dataPaths(flags.dataDir).root)('findings', [])) as StoreFinding[];
+  const { ofApi, ofStore = [] } = await askAll(flags, askApi, askStore);
+  const page = {
+    items: [],
+    truncated: [],
+    ...ofApi,
+    ...(ofStore.length > 0 && { store: ofStore }),
+  };
   if (flags.output === 'json') printJson(page);
   else printLines(formatFindings(page) || 'No findings.');
   if (isFailure(page, flags)) process.exitCode = 1;
@@ -45,8 +61,9 @@ export async function fetchFindings(
 }
 
 /** Whether `--fail-on-findings` applies to one of the findings. */
-export function isFailure(page: FindingPage, { failOnFindings = [] }: FindingFlags): boolean {
-  const { items, workloads = [], differences = [] } = page;
+export function isFailure(page: AllFindings, { failOnFindings = [] }: FindingFlags): boolean {
+  const { workloads = [], differences = [], store = [] } = page;
+  const items = [...page.items, ...store];
   if (failOnFindings === true)
     return items.length > 0 || differences.some(({ kind }) => kind === 'false-pass');
   return [...items, ...workloads, ...differences].some(({ kind }) => failOnFindings.includes(kind));
@@ -63,7 +80,7 @@ export async function warnIfUnfindable(
   { failOnFindings: kinds }: FindingFlags,
 ): Promise<void> {
   if (typeof kinds !== 'object' || kinds.length === 0) return;
-  if (CLIENT_KINDS.some((kind) => kinds.includes(kind))) return;
+  if ([...CLIENT_KINDS, ...STORE_FINDING_KINDS].some((kind) => kinds.includes(kind))) return;
   const client = new ControlClient(target);
   try {
     const { routes } = await client.call<{ routes: readonly string[] }>('GET', '');

@@ -3,6 +3,7 @@ import { assertNever } from '../../../base/assert';
 import { LRUCache } from '../../../base/bundled/lru-cache';
 import { RecentTable } from '../../../base/findings/recent-table';
 import { escapeControls } from '../../../base/encoding/escape-controls';
+import { steadyTime } from '../../../base/findings/steady-time';
 import { clipped } from '../../../base/findings/wording';
 import type { Clock } from '../../../base/ports/clock';
 import type { HeldLock, StoreFinding } from '../contract';
@@ -26,7 +27,6 @@ type Of<Kind> = Extract<Sighting, { readonly kind: Kind }>;
 
 /** The findings and the locks of one store. It runs no timer, and all its tables are bounded. */
 export class StoreFindings {
-  /** The wall clock as it was at the start, since it may jump. */
   readonly #nowMs: () => number;
   readonly #locks = new Locks();
   readonly #detectors: readonly Detector[];
@@ -35,8 +35,7 @@ export class StoreFindings {
   #revision = 0;
 
   constructor(clock: Pick<Clock, 'monotonicMs' | 'wallMs'>) {
-    const offsetMs = clock.wallMs() - clock.monotonicMs();
-    this.#nowMs = () => offsetMs + clock.monotonicMs();
+    this.#nowMs = steadyTime(clock);
     const changes = new ChangeLog();
     this.#detectors = [
       this.#locks,
