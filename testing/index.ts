@@ -16,6 +16,14 @@ export type {
   WatchStatus,
 } from '../apiserver/control';
 export type { PodMatch, PodRuleSpec, PodRuleStatus } from '../workloads';
+export type {
+  CampaignContext,
+  CampaignFailure,
+  CampaignOptions,
+  CampaignResult,
+  CampaignTask,
+} from './campaign/contract';
+export { runCampaign, type StoreCampaignOptions } from './campaign/run-campaign';
 export type { ApplyOptions, DeleteOptions } from './client/object-client';
 export type { CollectionTarget, ObjectTarget } from './client/object-target';
 export type { ListTarget } from './client/object-calls';

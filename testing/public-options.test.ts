@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import t, { type Test } from 'tap';
 import { reserveAddress } from '../base/test-support/free-ports';
-import { explore, startCluster, startKeelson } from './index';
+import { explore, runCampaign, startCluster, startKeelson } from './index';
 import {
   createApiServer,
   openMemoryStore,
@@ -347,6 +347,7 @@ t.test('keelson/testing', async (t) => {
     ['replicas', (o) => startCluster(o)],
     ['quotaBytes', (o) => startCluster(beside({ apiservers: 0 as const }, o))],
     ['scenario', (o) => explore(o)],
+    ['command', (o) => runCampaign(o)],
     ['groups', (o) => k.addUser(beside({ name: 'dev' }, o))],
     ['method', (o) => k.fetch('/api', o)],
     ['force', (o) => k.apply({ ...object, data: { changed: 'yes' } }, o)],

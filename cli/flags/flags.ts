@@ -2,6 +2,7 @@
 import { Option } from 'commander';
 import {
   DATA_DIR_VARIABLE,
+  RUN_DIR_VARIABLE,
   STEP_VARIABLE,
   UP_SETTINGS,
 } from '../../setup/settings/cluster-settings';
@@ -9,10 +10,11 @@ import { STORE_CLIENT_SETTINGS } from '../../setup/settings/store-settings';
 import { fileList } from './parsers';
 import { flagsOf } from './setting-flags';
 
-/** `--data-dir`. In a step of `explore` it defaults to the run's cluster, not the folder's. */
+/** `--data-dir`. Under `explore` or a campaign it defaults to the run's cluster, not the folder's. */
 export function dataDirOption(what = 'cluster data directory'): Option {
-  const ofStep = process.env[STEP_VARIABLE] && process.env[DATA_DIR_VARIABLE];
-  return new Option('--data-dir <dir>', what).default(ofStep || UP_SETTINGS.dataDir.default);
+  const { env } = process;
+  const ofRun = (env[STEP_VARIABLE] || env[RUN_DIR_VARIABLE]) && env[DATA_DIR_VARIABLE];
+  return new Option('--data-dir <dir>', what).default(ofRun || UP_SETTINGS.dataDir.default);
 }
 
 /** The flags of {@link StoreOptions}. */

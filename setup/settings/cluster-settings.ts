@@ -129,3 +129,6 @@ export const DATA_DIR_VARIABLE = 'KEELSON_DATA_DIR';
 
 /** The number of the step, in a `run` step of `explore`. */
 export const STEP_VARIABLE = 'KEELSON_STEP';
+
+/** The folder of the run, in the commands of a campaign. */
+export const RUN_DIR_VARIABLE = 'KEELSON_RUN_DIR';

@@ -70,6 +70,8 @@ export type StoreFaults = FaultsHandle<StoreFaultSpec, StoreFaultStatus, StoreFa
 
 /** An entry of the store's request log. It has no value. */
 export interface StoreRequest extends StoreRequestSubject {
+  /** Rises by one with each request. */
+  readonly id: number;
   /** When it arrived, in milliseconds since 1970. */
   readonly timeMs: number;
   /**
@@ -87,6 +89,10 @@ export interface StoreRequest extends StoreRequestSubject {
 export interface StoreRequestFilter extends StoreMatch {
   /** Whether a fault fired on it. */
   readonly faulted?: boolean;
+  /** Only entries newer than the one with this id. */
+  readonly after?: number;
+  /** Only this many of the newest. */
+  readonly limit?: number;
 }
 
 /** The kinds of mistakes that are found in the requests of the store's clients. */

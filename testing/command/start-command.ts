@@ -118,6 +118,11 @@ export class RunningCommand {
   }
 }
 
+/** `exited with code 1`, or `was ended by SIGSEGV`. */
+export function describeExit({ code, signal }: CommandExit): string {
+  return signal === undefined ? `exited with code ${code}` : `was ended by ${signal}`;
+}
+
 /** The exit code by which a shell reports that a signal ended a process. */
 export function exitCodeOf(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal];

@@ -1,15 +1,10 @@
 /** `explore` for a test. It runs in a worker thread, which keeps real timers. */
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import {
-  checkFields,
-  isRecord,
-  POSITIVE,
-  STRING,
-  STRINGS,
-} from '../../base/arguments/check-fields';
+import { checkFields, POSITIVE, required, STRINGS } from '../../base/arguments/check-fields';
 import { rulesOf, type GivenOptions } from '../../base/arguments/settings';
 import { VERSION_SETTINGS } from '../../setup/settings/settings';
+import { COMMAND, ENVIRONMENT, PATH_OR_URL } from '../command/rules';
 import type { ExploreReport } from './report/report';
 import { KitThread } from '../kit-thread';
 import type { ExploreCalls } from './worker';
@@ -42,11 +37,6 @@ export interface ExploreResult extends ExploreReport {
   readonly exitCode: 0 | 1 | 2;
 }
 
-const PATH = {
-  expected: 'a path or a file URL',
-  accepts: (value: unknown) => STRING.accepts(value) || value instanceof URL,
-};
-
 /**
  * Runs a scenario with one disturbance after another, and resolves with the findings. It rejects
  * only if it cannot run. Either way no process is left. See docs/kubernetes/explore.md.
@@ -73,17 +63,10 @@ function pathOf(path: string | URL): string {
 
 function checkOptions(options: ExploreOptions): ExploreOptions {
   return checkFields('explore', options, {
-    scenario: { ...PATH, isRequired: true },
-    command: {
-      expected: "an array of a program and its arguments, such as ['node', 'operator.js']",
-      accepts: (value) => STRINGS.accepts(value) && (value as string[]).length > 0,
-    },
-    cwd: PATH,
-    env: {
-      expected: 'an object of strings',
-      accepts: (value) =>
-        isRecord(value) && Object.values(value).every((each) => typeof each === 'string'),
-    },
+    scenario: required(PATH_OR_URL),
+    command: COMMAND,
+    cwd: PATH_OR_URL,
+    env: ENVIRONMENT,
     ...rulesOf(VERSION_SETTINGS),
     plans: STRINGS,
     steps: {

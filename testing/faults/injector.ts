@@ -82,9 +82,9 @@ export class Injector {
   async heal(): Promise<void> {
     // A fault that is still beginning may wait for the end of the others.
     this.#cluster.lift();
-    await this.#liftWhere(({ group }) => group !== 'members');
-    await Promise.allSettled(this.#beginning);
-    await this.#liftWhere(({ group }) => group !== 'members');
+    const liftOthers = (): Promise<void> => this.#liftWhere(({ group }) => group !== 'members');
+    await liftOthers();
+    await Promise.all([...this.#beginning].map((each) => each.then(liftOthers, () => undefined)));
     await this.#cluster.heal(this.#timeoutMs);
     await this.#liftWhere(() => true);
   }

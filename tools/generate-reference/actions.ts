@@ -5,6 +5,7 @@ import { FAULT_ACTIONS, FAULT_OPTION_TYPES } from '../../apiserver/control/fault
 import { FAULT_EFFECTS, STORE_FAULT_EFFECTS } from '../../cli/commands/fault/command';
 import { POD_RULE_EFFECTS } from '../../cli/commands/pod-rule/command';
 import { STORE_ACTIONS, STORE_OPTION_TYPES } from '../../store/faults/hub/spec';
+import { OWN_FAULTS } from '../../testing/campaign/faults/table';
 import { POD_RULE_ACTIONS, POD_RULE_OPTION_TYPES } from '../../workloads/rules/spec';
 import { code, fromHelp, page, table } from './markdown';
 import { memberFaultsSection } from './member-faults';
@@ -28,11 +29,18 @@ export function actionsPage(program: Command): string {
       'a [`StoreFaultSpec`](store.md#storefaultspec) to `storeFaults.add` of a cluster, or to ' +
       '`faults.add` of a store in memory. [`match`](store.md#storematch) selects the requests. ' +
       'An action that names operations affects only those. ' +
-      '[Store faults](../store/faults.md) has examples.',
+      '[Fault tests](../fault-tests.md#of-a-request) has an example.',
     actionTable(STORE_FAULT_EFFECTS, STORE_ACTIONS, 'operations'),
     '### Options of store faults',
     optionTable(STORE_OPTION_TYPES, addCommand(program, 'fault')),
     ...memberFaultsSection(),
+    '## Faults of a campaign',
+    'A [campaign](../fault-tests.md) draws these faults, and the [faults of members]' +
+      '(#faults-of-members). An aimed fault is skipped if the copies give it nothing to act on.',
+    table(
+      ['fault', 'group', 'effect'],
+      OWN_FAULTS.map(({ name, group, summary }) => [code(name), group, fromHelp(summary)]),
+    ),
     '## Pod rules',
     'A Pod rule decides what the simulated containers that it matches do. A test passes a ' +
       '[`PodRuleSpec`](testing.md#podrulespec) to [`pods`](testing.md#pods), and a script runs ' +

@@ -2,6 +2,8 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { keelson } from '../../../cluster-test/launch/process-cluster';
+import { replayCommand } from './campaign';
 import { runClusterTestCommand, runPowerCutsCommand } from './cluster-test';
 
 t.test('a run that cannot start says why, and ends; what was there before stays', async (t) => {
@@ -68,4 +70,24 @@ t.test('a campaign that would test nothing, or another build, is rejected', asyn
   const build = t.testdir();
   await t.rejects(runPowerCutsCommand({ ...flags, build }, 1, [1]), /not a built keelson package/);
   await t.rejects(runClusterTestCommand({ ...flags, build }), /require --power-cuts/);
+});
+
+t.test('flags of the other form, and an empty check, are rejected', async (t) => {
+  const rows = [
+    [['--check', 'true'], 1, /'--check' requires a command/],
+    [['--load', './load.sh'], 1, /--load must be a percentage/],
+    [['--workload', 'leases', '--', 'true'], 1, /'--workload' cannot be used with a command/],
+    [['--check', ' ', '--', 'true'], 2, /--check is empty/],
+  ] as const;
+  for (const [flags, exitCode, stderr] of rows) {
+    t.match(await keelson(['cluster-test', ...flags]), { exitCode, stderr });
+  }
+});
+
+t.test('the command for a replay keeps the other flags, and quotes them', async (t) => {
+  const options = ['--minutes', '5', '--seed=a', '--check', 'test $(x) = 1', '--no-tls', '--'];
+  t.equal(
+    replayCommand(options, ['./a b', '--seed'], 'a', [{ name: 'flap', number: 7 }]),
+    "keelson cluster-test --seed a --replay flap:7 --check 'test $(x) = 1' --no-tls -- './a b' --seed",
+  );
 });

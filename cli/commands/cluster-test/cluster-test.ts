@@ -1,5 +1,4 @@
-/** `keelson cluster-test`: its flags, its seed, its signals, and the exit code. */
-import { randomInt } from 'node:crypto';
+/** `keelson cluster-test` with keelson's own clients: its flags and the exit code. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { CommandError } from '../../../base/failure';
@@ -14,8 +13,11 @@ import { selectTrials } from '../../../cluster-test/fault-injection/power/plan';
 import { SCENES } from '../../../cluster-test/fault-injection/power/scenes';
 import { SUBJECTS } from '../../../cluster-test/fault-injection/power/subjects';
 import { runClusterTest } from '../../../cluster-test/fault-injection/run/cluster-test';
+import { OWN_FAULTS } from '../../../testing/campaign/faults/table';
 import { reportFailure } from '../../output/failure';
-import { printLines } from '../../output/print';
+import { interruption, seedOf } from './run-control';
+
+const STOPPING = 'stopping: healing faults, then checking the history so far';
 
 export interface ClusterTestFlags extends Pick<TestClusterOptions, 'replicas' | 'profile'> {
   readonly minutes: number;
@@ -50,7 +52,7 @@ export async function runClusterTestCommand(flags: ClusterTestFlags): Promise<vo
     directory: resolve(directory),
     // eslint-disable-next-line keelson/no-raw-output -- it redraws, and shows only its own data
     out: process.stdout,
-    signal: interruption(),
+    signal: interruption(STOPPING),
   });
   const isKept = await run.catch(reportFailure);
   // Clients that were given up may still wait for something.
@@ -85,7 +87,7 @@ export async function runPowerCutsCommand(
     directory,
     // eslint-disable-next-line keelson/no-raw-output -- it redraws, and shows only its own data
     out: process.stdout,
-    signal: interruption(),
+    signal: interruption(STOPPING),
   });
   process.exit((await run.catch(reportFailure)) === true ? 0 : 1);
 }
@@ -110,11 +112,6 @@ function selectFaults(scenario: string | undefined, replicas: number): readonly 
   );
 }
 
-function seedOf({ seed = randomInt(2 ** 40).toString(36) }: ClusterTestFlags): string {
-  if (/^[\w.-]+$/.test(seed)) return seed;
-  throw new CommandError(`Invalid --seed "${seed}": use only letters, digits, dots and dashes.`);
-}
-
 /** All faults with a line each, for `--help`. */
 export function describeCatalogue(): string {
   const rows = CATALOGUE.map(({ group, name, summary, needsPeers }) => {
@@ -129,19 +126,10 @@ export function describeCatalogue(): string {
     `  subjects  ${SUBJECTS.map(({ name }) => name).join(', ')}\n` +
     `  phases    ${SCENES.map(({ name }) => name).join(', ')}\n\n` +
     'Exits with 1 if a guarantee was violated. Ctrl-C stops early and checks the history so ' +
-    'far.'
+    'far.\n\n' +
+    'With a command, --scenario takes these faults and groups, and those that `inject` of\n' +
+    'startCluster knows. A name with - in front is left out, as in --scenario=-disks.\n' +
+    `${renderTable(OWN_FAULTS.map(({ group, name, summary }) => [`  ${group}`, name, summary]))}\n` +
+    'Then it exits with 1 if the check failed or there is a finding, and with 2 without a verdict.'
   );
-}
-
-/** The first signal ends the run in order, a second one at once; nothing outlives it either way. */
-function interruption(): AbortSignal {
-  const stop = new AbortController();
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => {
-      if (stop.signal.aborted) process.exit(130);
-      printLines('\nstopping: healing faults, then checking the history so far');
-      stop.abort();
-    });
-  }
-  return stop.signal;
 }

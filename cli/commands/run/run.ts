@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { describeFailure } from '../../../base/failure';
+import { outsideOfPod } from '../../../testing/command/environment';
 import { CommandStartError, startCommand } from '../../../testing/command/start-command';
 import type { ControlTarget } from '../../../setup/kubeconfig/control-target';
 import { formatFindings } from '../../../admin/api/format-findings';
@@ -99,15 +100,8 @@ async function runAgainst(server: MemoryCluster, run: Run): Promise<number> {
   return code === 0 && hasFailed ? 1 : code;
 }
 
-/** In a Pod, as in some CI systems, many clients would prefer that Pod's cluster to KUBECONFIG. */
 function environmentOf(kubeconfig: string, dataDir: string): NodeJS.ProcessEnv {
-  return {
-    ...process.env,
-    KUBERNETES_SERVICE_HOST: undefined,
-    KUBERNETES_SERVICE_PORT: undefined,
-    KUBECONFIG: kubeconfig,
-    [DATA_DIR_VARIABLE]: dataDir,
-  };
+  return { ...outsideOfPod(process.env), KUBECONFIG: kubeconfig, [DATA_DIR_VARIABLE]: dataDir };
 }
 
 /** Prints the findings of the whole run, and resolves with whether they fail it. */

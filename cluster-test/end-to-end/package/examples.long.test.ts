@@ -30,7 +30,7 @@ t.test('the examples pass on the packed tarball', async (t) => {
   symlinkSync(findHelm(newestKubectl), join(project, 'node_modules', '.bin', 'helm'));
 
   const output = await runIn(t, project, ['npm', 'test']);
-  t.match(output, /\bpass 17\b/);
+  t.match(output, /\bpass 18\b/);
   t.match(output, LAST_SHELL_OUTPUT);
 
   const seen = new Set(foldersIn(CURRENT).map((name) => contentOf(join(CURRENT, name))));

@@ -1,5 +1,5 @@
 /** The last requests of the store's clients, without their values. */
-import { BOOLEAN, checkArgument, OBJECT } from '../../../base/arguments/check-fields';
+import { BOOLEAN, checkArgument, OBJECT, type Rule } from '../../../base/arguments/check-fields';
 import { plainKey } from '../../../base/encoding/key-text';
 import type { StoreRequest, StoreRequestFilter, StoreRequestSubject } from '../contract';
 import type { Served } from '../messages';
@@ -8,6 +8,11 @@ import { Matcher } from './spec';
 
 /** How many requests are kept. */
 export const REQUESTS_KEPT = 5000;
+
+const WHOLE: Rule = {
+  expected: 'a whole number',
+  accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
+};
 
 /** One request, which is updated while it runs. */
 export class LoggedRequest {
@@ -48,16 +53,19 @@ export class RequestLog {
   /** The requests that fit the filter, oldest first. */
   select(filter: StoreRequestFilter = {}): StoreRequest[] {
     checkArgument('requests', 'filter', filter, OBJECT);
-    const { faulted, ...match } = filter;
+    const { faulted, after = 0, limit = REQUESTS_KEPT, ...match } = filter;
     if (faulted !== undefined) checkArgument('requests', 'faulted', faulted, BOOLEAN);
+    checkArgument('requests', 'after', after, WHOLE);
+    checkArgument('requests', 'limit', limit, WHOLE);
     const matcher = new Matcher(match);
-    const oldest = this.#count % REQUESTS_KEPT;
-    return [...this.#ring.slice(oldest), ...this.#ring.slice(0, oldest)]
-      .filter(
-        ({ subject, faults }) => matcher.matches(subject) && faulted !== (faults.length === 0),
-      )
-      .map(({ timeMs, shown, outcome, revision, faults }) => {
-        return { timeMs, ...shown, outcome, revision, faults: [...faults] };
-      });
+    const newestFirst: StoreRequest[] = [];
+    const lastOmitted = Math.max(after, this.#count - REQUESTS_KEPT);
+    for (let id = this.#count; id > lastOmitted && newestFirst.length < limit; id--) {
+      const request = this.#ring[(id - 1) % REQUESTS_KEPT] as LoggedRequest;
+      const { subject, timeMs, outcome, revision, faults } = request;
+      if (!matcher.matches(subject) || faulted === (faults.length === 0)) continue;
+      newestFirst.push({ id, timeMs, ...request.shown, outcome, revision, faults: [...faults] });
+    }
+    return newestFirst.reverse();
   }
 }

@@ -94,9 +94,9 @@ t.test('a cluster has its manifests, faults by default, and links to the API', a
   t.notOk('clock' in cluster);
 
   const link = await cluster.link({ name: 'operator' });
-  t.equal(link.env['KUBECONFIG'], link.kubeconfig);
+  t.equal(link.env['KUBECONFIG'], link.kubeconfigPath);
   const config = new KubeConfig();
-  config.loadFromFile(link.kubeconfig);
+  config.loadFromFile(link.kubeconfigPath);
   const api = config.makeApiClient(CoreV1Api);
   const fault = await cluster.faults.add({
     match: { user: link.name },

@@ -17,7 +17,7 @@ import { targetOf } from './targets';
 
 /** What a client needs to use a link. */
 export type LinkInfo = Pick<Link, 'name' | 'store' | 'etcd' | 'env'> &
-  Partial<Pick<ApiLink, 'kubeconfig'>>;
+  Partial<Pick<ApiLink, 'kubeconfigPath'>>;
 
 /** What a test does to a link. */
 export type LinkChange =
@@ -83,7 +83,13 @@ export class ClientLink {
     const env = Object.fromEntries(
       Object.entries(variables).filter((pair): pair is [string, string] => pair[1] !== undefined),
     );
-    return { name: this.#name, store, etcd, env, ...(kubeconfig !== undefined && { kubeconfig }) };
+    return {
+      name: this.#name,
+      store,
+      etcd,
+      env,
+      ...(kubeconfig !== undefined && { kubeconfigPath: kubeconfig }),
+    };
   }
 
   change(change: LinkChange): void {

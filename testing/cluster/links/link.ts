@@ -61,5 +61,5 @@ export interface Link {
 /** A link that leads to the Kubernetes API too. */
 export interface ApiLink extends Link {
   /** The path of a kubeconfig. Its user has the link's name, and is a cluster administrator. */
-  readonly kubeconfig: string;
+  readonly kubeconfigPath: string;
 }

@@ -2,7 +2,8 @@
 import { dirname } from 'node:path';
 import type { Scenario } from '../model/scenario';
 import type { Launcher } from './operator';
-import { describeExit, Process, type ProcessOptions } from './process';
+import { describeExit } from '../../command/start-command';
+import { Process, type ProcessOptions } from './process';
 import { servesTls, whyNotReady } from './readiness';
 import type { Testbed } from './testbed';
 

@@ -62,11 +62,6 @@ export class Process {
   }
 }
 
-/** `exited with code 1`, or `was ended by SIGSEGV`. */
-export function describeExit({ code, signal }: CommandExit): string {
-  return signal === undefined ? `exited with code ${code}` : `was ended by ${signal}`;
-}
-
 /** See {@link Process.isBusy}. It includes the descendants. */
 export function isBusy(pid: number): boolean {
   try {

@@ -5,7 +5,7 @@ import { whenAborted } from '../../../base/async/abortable';
 import { childSignal } from '../../../base/async/child-signal';
 import { sendRequest } from '../../../base/node/network/http-request';
 import type { Readiness } from '../model/scenario';
-import { describeExit } from './process';
+import { describeExit } from '../../command/start-command';
 import { startScript, type ScriptOptions } from './script';
 
 const SILENCE_MS_MAX = 5000;

@@ -25,6 +25,8 @@ export const NEEDS_DISKS: Pick<Fault, 'usesDisks' | 'obstacle'> = {
 export async function disksOf(scene: Scene, names: readonly string[]): Promise<ReplicaDisks> {
   const { cluster } = scene;
   const disks = await cluster.simulateDisks();
+  const [problem] = disks.problems;
+  if (problem !== undefined) throw new CommandError(`The simulated disk has failed: ${problem}`);
   const moved = names.filter((name) => cluster.isOffDisk(name));
   if (moved.length === 0) return disks;
   if (disks.obstacle !== undefined) {

@@ -29,11 +29,14 @@ async function cutPower(
   const killed = await kill(scene, names);
   // An overlapping fault may have removed a replica meanwhile.
   const dead = cluster.replicas.filter((name) => names.includes(name));
-  const losses = dead.flatMap((name) => disks.cut(name, random, severity));
-  return {
-    ...killed,
-    what: `power of ${names.join(', ')} cut, ${losses.length} files or names affected`,
-  };
+  try {
+    const losses = dead.flatMap((name) => disks.cut(name, random, severity));
+    const what = `power of ${names.join(', ')} cut, ${losses.length} files or names affected`;
+    return { ...killed, what };
+  } catch (error) {
+    await killed.heal();
+    throw error;
+  }
 }
 
 /**

@@ -39,8 +39,11 @@ export async function restartEach(
 ): Promise<void> {
   for (const name of names) {
     const start = await cluster.holds.takeDown([name], 'request');
-    whileDown?.(name);
-    start();
+    try {
+      whileDown?.(name);
+    } finally {
+      start();
+    }
     await cluster.whenUp(name);
   }
 }
