@@ -1,5 +1,5 @@
 /** Every store fault through etcd's API, with its shortcuts, and the sightings that they leave. */
-import { on } from 'node:events';
+import { on, once } from 'node:events';
 import t, { type Test } from 'tap';
 import { assert } from '../../base/assert';
 import { fromUtf8, utf8 } from '../../base/encoding/bytes';
@@ -102,13 +102,18 @@ t.test('a write is held before or after its commit, or delayed', async (t) => {
   }
 });
 
-t.test('a write that outlives its deadline still lands, unless it is dropped', async (t) => {
+t.test('a write that its client has cancelled still lands, unless it is dropped', async (t) => {
   const { caller, faults, store } = await start(t);
-  await caller.ask(KV.range, { key });
   for (const dropAbandoned of [true, false]) {
     const fault = await faults.add({ action: 'hold', times: 1, dropAbandoned });
-    await t.rejects(caller.ask(KV.put, { key, value }, { 'grpc-timeout': '300m' }), { code: 4 });
-    await (await fault.held()).release();
+    const call = caller.open({ ...KV.put, kind: 'duplex' });
+    call.end({ key, value });
+    const held = await fault.held();
+    call.cancel();
+    await once(call, 'error');
+    // It follows the cancellation on the connection.
+    await caller.ask(KV.range, { key });
+    await held.release();
     await caller.ask(KV.range, { key });
     t.equal(store.localRevision(), dropAbandoned ? 1 : 2);
   }
