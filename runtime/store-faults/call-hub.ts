@@ -1,5 +1,5 @@
 /** Calls the hub of a running cluster, from any process or thread of its machine. */
-import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { CommandError } from '../../base/failure';
 import { systemCode } from '../../base/node/errors';
 import { Caller } from '../../base/node/thread/calls';
@@ -20,7 +20,8 @@ export class NoHubError extends CommandError {
 /** Each call has a connection of its own, and sets no timer, since a test may have faked them. */
 export function hubIn(dataDir: string): CallHub {
   return async (name, args) => {
-    if (!existsSync(dataDir)) throw new NoHubError(dataDir);
+    if ((await stat(dataDir, { throwIfNoEntry: false })) === undefined)
+      throw new NoHubError(dataDir);
     using cleanup = new DisposableStack();
     const socket = cleanup.adopt(dialHub(dataDir), (it) => it.destroy());
     const caller = new Caller<{ call: CallHub }>((call) => pipe.send(call));
@@ -31,8 +32,8 @@ export function hubIn(dataDir: string): CallHub {
     });
     socket.on('close', () => caller.fail(new Error('The cluster has stopped')));
     // The hub's own error keeps its class, such as `TypeError`.
-    return await caller.call('call', name, args).catch((error: Error) => {
-      throw error.cause;
+    return await caller.call('call', name, args).catch((error: unknown) => {
+      throw (error as Error).cause;
     });
   };
 }

@@ -11,7 +11,8 @@ import { apiFaults, onAll, ownerOf, storeFaults, type FaultFlags } from './targe
 const OPTIONS = [...FAULT_OPTIONS, 'dropAbandoned'];
 
 export async function runFaultAdd(action: string, flags: FaultFlags): Promise<void> {
-  const [ofApi, ofStore] = [pick(flags, MATCH_FIELDS), pick(flags, STORE_MATCH_FIELDS)];
+  const ofApi = pick(flags, MATCH_FIELDS);
+  const ofStore = pick(flags, STORE_MATCH_FIELDS);
   const isForStore =
     flags.store === true ||
     Object.keys(ofStore).length > 0 ||

@@ -37,8 +37,8 @@ export function storeFaults({ kubeconfig, dataDir }: FaultFlags): Faults {
   }
   const call = hubIn(dataPaths(dataDir).root);
   return faultCallsOf((name, args) =>
-    call(name, args).catch((error: Error) => {
-      throw error instanceof CommandError ? error : new CommandError(error.message);
+    call(name, args).catch((error: unknown) => {
+      throw error instanceof CommandError ? error : new CommandError((error as Error).message);
     }),
   );
 }

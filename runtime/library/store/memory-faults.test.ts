@@ -211,9 +211,11 @@ t.test('expire-lease ends leases by client, by key, or just before a request', a
   await using store = await openStore();
   const attach = async (client: StoreClient, key: string) =>
     client.put(key, 'v', { leaseId: (await client.grantLease(600)).leaseId });
-  const keys = async () => (await store.list({ prefix: '' })).keyValues.map(({ key }) => `${key}`);
+  const keys = async () =>
+    (await store.list({ prefix: '' })).keyValues.map(({ key }) => key.toString());
   await attach(store, 'early');
-  const [a, b] = [store.connect('a'), store.connect('b')];
+  const a = store.connect('a');
+  const b = store.connect('b');
   await Promise.all([attach(a, 'a/1'), attach(a, 'x/a'), attach(b, 'b/1'), attach(b, 'x/b')]);
   await store.faults.add({ match: { client: 'a', prefix: 'x/' }, action: 'expire-lease' });
   t.same(await keys(), ['a/1', 'b/1', 'early', 'x/b']);

@@ -50,7 +50,6 @@ export class MemoryStore extends OpenedStore {
     return (await this.#open('findings').callHub('findings', [])) as StoreFinding[];
   }
 
-  // eslint-disable-next-line @typescript-eslint/no-misused-promises -- it works unawaited too
   override close(): Promise<void> {
     this.#isClosed = true;
     this.#parts.close();

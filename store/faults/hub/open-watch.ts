@@ -18,7 +18,7 @@ export class OpenWatch {
   readonly #ended = new AbortController();
   readonly #confirmed = new Condition();
   #unconfirmed = 0;
-  /** The first revision that it has not sent, as of the last confirmation. */
+  /** The first revision that it has not sent, if the last order was confirmed. */
   #next = Infinity;
 
   constructor(request: LoggedRequest, clock: Clock, send: (kind: WatchOrder['kind']) => void) {
@@ -66,6 +66,7 @@ export class OpenWatch {
     const { signal } = this.#ended;
     if (signal.aborted) return Promise.resolve();
     this.#unconfirmed += 1;
+    this.#next = Infinity;
     this.#send(kind);
     const timeout = { clock: this.#clock, ms: CONFIRM_MS };
     return this.#confirmed.until(() => this.#unconfirmed === 0, signal, timeout);
