@@ -88,7 +88,7 @@ export function checkWaitOptions(method: string, options: WaitOptions = {}): Wai
   return checkFields(method, options, { timeoutMs: DURATION });
 }
 
-/** The handle that users know as `name`. `callsFor` gets the name of the method that they called. */
+/** The handle that users know as `name`. `callsFor` gets the name of the called method. */
 export function faultsHandle<Spec extends { readonly match?: object }, Status extends AnyReport>(
   name: string,
   callsFor: (method: string) => FaultCalls<Spec, Status>,

@@ -49,7 +49,7 @@ export interface StartReplicaOptions extends IdentityOptions, DataOptions, SlowO
   /** With which their names begin, if that is not the cluster's ID. */
   readonly backupOwnerId?: string | undefined;
   readonly tuning?: ReplicaTuning;
-  /** Its supervisor runs the hub of the store's faults. */
+  /** The supervisor runs the hub of the store's faults. */
   readonly storeFaults?: boolean;
   /** Keeps other local users from a single port without TLS. */
   readonly sameUser?: SameUserOptions;

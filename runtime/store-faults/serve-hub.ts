@@ -47,7 +47,7 @@ export async function serveHub({ held, clock, log }: HubSite): Promise<{ close()
   const path = socketPathIn(held);
   await freeSocketPath(path);
   await once(server.listen(path), 'listening');
-  // The directory is private, unless its user has made it. Whoever connects may compact the store.
+  // The directory is private, unless its user has made it. A caller may compact the store.
   await chmod(path, 0o600);
   return {
     close: async () => {

@@ -36,7 +36,7 @@ export type Sighting =
       readonly client: string;
       readonly operation: StoreOperation;
       readonly call: SeenCall;
-      /** The same for each attempt of a write that the native client repeats by itself. */
+      /** Equal in each attempt of a write that the native client repeats by itself. */
       readonly writeId?: string;
     }
   /** A write whose response was lost has both. Neither is known if its member died. */

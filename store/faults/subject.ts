@@ -11,7 +11,7 @@ export interface Subject {
   readonly operation: StoreOperation;
   /** Undefined for a watch or a lease. */
   readonly access: 'read' | 'write' | undefined;
-  /** Those that it may write come first. */
+  /** The ranges that it may write come first. */
   readonly ranges: readonly KeyRange[];
 }
 

@@ -26,7 +26,7 @@ export const FAULT_EFFECTS: Readonly<Record<FaultSpec['action'], string>> = {
   chaos: 'a seeded mix of what a real cluster may do',
 };
 
-/** The same for the store. */
+/** What each action does to the store. */
 export const STORE_FAULT_EFFECTS: Readonly<Record<StoreFaultSpec['action'], string>> = {
   error: 'fail the request with --code instead of serving it',
   delay: 'serve the request after --ms',

@@ -79,7 +79,7 @@ export function connectStore(given: ConnectStoreOptions = {}): StoreClient {
   return connectAs('library', given);
 }
 
-/** @internal Under any other name, a client with `dataDir` is keelson's own, which no fault hits. */
+/** @internal Under any other name, a client with `dataDir` is keelson's own: no fault hits it. */
 export function connectAs(program: string, given: ConnectStoreOptions): StoreClient {
   const options = readOptions(given);
   const { dataDir = '', requestTimeoutMs } = options;

@@ -96,7 +96,7 @@ class WatchStream implements Receiver<WatchRequest> {
     });
   }
 
-  /** While a fault holds a watch, the stream's later requests wait: their responses are in order. */
+  /** While a fault holds a watch, the stream's later requests wait, to keep their order. */
   #start(request: Of<typeof WatchCreateRequest>, range: KeyRange): Promise<void> | undefined {
     const cancelReason = this.#problemOf(request, range);
     if (cancelReason !== undefined) this.#refuse(range, cancelReason);

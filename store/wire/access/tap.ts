@@ -29,7 +29,7 @@ export interface TappedWatch extends WatchHandle, Pick<WatchSource, 'openWatch'>
 export interface Tap {
   /** A `UserStore` or `ServedStore` whose requests for keys and leases are seen. */
   around<Store extends object>(store: Store): Store;
-  /** Sees one read that the caller serves in several steps, or from a cache. It may return a list. */
+  /** Sees one read that the caller serves in steps, or from a cache. It may return a list. */
   read<Result extends object>(
     operation: Extract<Operation, { readonly kind: 'range' }>,
     read: () => Promise<Result>,
