@@ -29,6 +29,12 @@ export const STORAGE_MARK_NAMES = [
   // store/state: reads
   'background work yielded',
   'events read in parts',
+  'record too large for the cache',
+  'slab of the cache reused',
+  'hot record kept',
+  'cached record removed',
+  'record evicted during its read',
+  'scan left the cache',
   // store/state: writes and background work
   'index page split',
   'index pages joined',

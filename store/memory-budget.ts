@@ -1,5 +1,6 @@
 /** The sizes of a member's large buffers, for the memory that its process may use. */
 import { STORE_LIMITS } from './limits';
+import { DEFAULT_TUNING } from './tuning';
 
 const MIB = 1024 * 1024;
 /** A process that has nothing in these buffers needs about this much. */
@@ -13,6 +14,8 @@ export interface MemoryBudget {
   readonly indexBytes: number;
   /** The part of those that may be on V8's heap, as the tables are. This makes it full too. */
   readonly heapBytes: number;
+  /** Recent and hot records. */
+  readonly cacheBytes: number;
   /** Writes that wait for admission. Each is held twice: as its request, and as its entry. */
   readonly queuedWriteBytes: number;
   /** Partial requests and unsent responses of all clients. */
@@ -34,6 +37,7 @@ export function memoryBudget(
     flushBytes: share(32, 4 * MIB, 16 * MIB),
     indexBytes: share(2, 32 * MIB, Math.floor(machineBytes / 4)),
     heapBytes: Math.floor(heapLimitBytes / 2),
+    cacheBytes: share(16, 4 * MIB, DEFAULT_TUNING.recordCache.bytes),
     queuedWriteBytes: share(7, 16 * MIB, STORE_LIMITS.queuedWriteBytesMax),
     clientBytes: share(1.5, 128 * MIB, 512 * MIB),
   };

@@ -140,6 +140,8 @@ const INDEX = {
 };
 
 const READS = {
+  /** The memory for recent and hot records. One over a quarter of a slab is not kept. */
+  recordCache: { bytes: 64 * MIB, slabBytes: MIB },
   /** The values that a range reads at once. That fits a page of 500 and one more pair. */
   rangeChunk: { records: 1_000, bytes: MIB },
   /** A long range reads fewer at once, so that they do not outlive the young generation. */
@@ -213,6 +215,11 @@ export const DEFAULT_TUNING: StoreTuning = {
   ...INDEX,
   ...READS,
   ...MAINTENANCE,
+};
+
+/** For a state whose engine is in memory already. */
+export const NO_CACHE: Pick<StoreTuning, 'recordCache'> = {
+  recordCache: { ...DEFAULT_TUNING.recordCache, bytes: 0 },
 };
 
 /** The defaults, with some thresholds or whole groups replaced. */

@@ -8,10 +8,10 @@ import { hash128ToHex, type Hash128 } from '../../base/encoding/hash128';
 import { EMPTY_AUTH_TABLE } from '../../store/auth';
 import type { KvEngine } from '../../store/engine';
 import { isCorruption } from '../../store/errors';
-import type { KeyValue, Revision } from '../../store/kv';
+import type { Revision } from '../../store/kv';
 import { changeBounds, decodeChange, emptyApplied, initialMemberTable } from '../../store/mvcc';
-import { makeEncoders, SessionTable, StagedState } from '../../store/mvcc';
-import type { ChangePosition, KeyIndex, StateSource, StoredPut } from '../../store/mvcc';
+import { encodeChange, makeEncoders, SessionTable, StagedState } from '../../store/mvcc';
+import type { KeyIndex, StateSource, StoredPut } from '../../store/mvcc';
 import { evaluateCommand, RecordReader } from '../../store/state';
 import { DEFAULT_TUNING } from '../../store/tuning';
 import type { AppliedWrites } from './applied-writes';
@@ -90,8 +90,12 @@ class Rerun {
   async run(first: number, last: number): Promise<number> {
     const applied = { ...emptyApplied(), revision: (first - 1) as Revision };
     const staged = new StagedState(applied, this.#source, makeEncoders(), NO_SINK);
-    const unwritten = (position: ChangePosition): KeyValue | undefined =>
-      staged.unwritten(position) ?? this.puts.get(idOf(position))?.keyValue;
+    const unwritten = (main: number, sub: number): Uint8Array | undefined => {
+      const put = this.puts.get(idOf(main, sub));
+      return (
+        staged.unwritten(main, sub) ?? (put && encodeChange(staged.encoders.changes, put).value)
+      );
+    };
     const tuning = DEFAULT_TUNING;
     const records = new RecordReader({ engine: this.#engine, tuning, unwritten });
     const tools = { records, tuning, budget: NO_PAUSES };
@@ -109,13 +113,13 @@ class Rerun {
       for (const { sub, event } of events) {
         if (event.kind !== 'put') continue;
         const put = { kind: 'put', main, sub, isLast: true, keyValue: event.keyValue } as const;
-        this.puts.set(idOf(put), put);
+        this.puts.set(idOf(main, sub), put);
       }
     }
     return staged.revision;
   }
 }
 
-function idOf({ main, sub }: ChangePosition): string {
+function idOf(main: number, sub: number): string {
   return `${main}.${sub}`;
 }

@@ -323,7 +323,8 @@ t.test('a damaged state stores its index when it closes', async (t) => {
     if (at >= 0) fs.writeSync(file, 'lost', at);
     fs.closeSync(file);
   }
-  const { checks, ranges } = writer.state;
+  const { checks, ranges, cache } = writer.state;
+  cache.close();
   await t.rejects(checks.scrub(() => Promise.resolve()));
   await t.rejects(ranges.get(keyOf(100)), { code: 'STORE_CORRUPT' });
   const before = await ranges.list({ start: keyOf(0), end: keyOf(80) }, {});

@@ -44,8 +44,13 @@ export class BboltWriter {
     return this.#pagesBytes;
   }
 
-  /** Adds an entry to the open bucket. Returns its place, which the caller fills at once. */
-  reserve(keyBytes: number, valueBytes: number): Uint8Array {
+  /** The keys and values of the open leaf. */
+  get leaf(): Uint8Array {
+    return this.#leaf;
+  }
+
+  /** Adds an entry to the open bucket. The caller writes it at once, at this offset of `leaf`. */
+  reserve(keyBytes: number, valueBytes: number): number {
     const bytes = this.#leafNodeBytes();
     const room = pagesFor(bytes) * PAGE_BYTES;
     const fits = bytes + ELEMENT_BYTES + keyBytes + valueBytes <= room;
@@ -54,9 +59,9 @@ export class BboltWriter {
   }
 
   add(key: Uint8Array, value: Uint8Array): void {
-    const place = this.reserve(key.length, value.length);
-    place.set(key);
-    place.set(value, key.length);
+    const at = this.reserve(key.length, value.length);
+    this.#leaf.set(key, at);
+    this.#leaf.set(value, at + key.length);
   }
 
   /** Names the open bucket, and opens the next. */
@@ -87,7 +92,8 @@ export class BboltWriter {
   finish(note: Uint8Array): { readonly bytes: number; readonly head: Uint8Array } {
     assert(this.#lengths.length === 0, 'every bucket has ended');
     for (const name of [...this.#roots.keys()].sort()) {
-      const place = this.#stage(name.length, BUCKET_BYTES).fill(0);
+      const at = this.#stage(name.length, BUCKET_BYTES);
+      const place = this.#leaf.subarray(at, this.#leafBytes).fill(0);
       place.set(Buffer.from(name, 'latin1'));
       writeU64(viewOf(place), name.length, this.#roots.get(name) as number, true);
     }
@@ -99,12 +105,12 @@ export class BboltWriter {
     return { bytes: this.#nextId * PAGE_BYTES, head };
   }
 
-  #stage(keyBytes: number, valueBytes: number): Uint8Array {
+  #stage(keyBytes: number, valueBytes: number): number {
     const start = this.#leafBytes;
     this.#leafBytes += keyBytes + valueBytes;
     this.#leaf = withRoom(this.#leaf, start, this.#leafBytes);
     this.#lengths.push(keyBytes, valueBytes);
-    return this.#leaf.subarray(start, this.#leafBytes);
+    return start;
   }
 
   #leafNodeBytes(): number {

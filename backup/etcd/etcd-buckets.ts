@@ -5,14 +5,13 @@ import { hexIdToBytes } from '../../base/encoding/hex-id';
 import { writeU64 } from '../../base/encoding/safe-integer';
 import { shownAlarms, type Alarm as StoreAlarm } from '../../store/alarm';
 import type { EngineEntry } from '../../store/engine';
-import { ALARM_TYPES, KeyValue } from '../../store/etcd/proto';
+import { ALARM_TYPES, recordPairBytes, writeRecordPair } from '../../store/etcd/proto';
 import { toMessage } from '../../store/etcd/services/auth-calls';
 import type { LogMarks } from '../../store/founding';
 import { decodeAlarm, decodeAuth } from '../../store/mvcc';
 import { decodeLease, decodeMember, NAMESPACE } from '../../store/mvcc';
-import type { MemberRecord, StoredChange } from '../../store/mvcc';
+import type { ChangeCursor, MemberRecord } from '../../store/mvcc';
 import { recordedLogs } from '../../store/replica/membership/log-mark';
-import type { CheckedRecord } from '../../store/state';
 import type { BboltWriter } from './bbolt-writer';
 import { Alarm, Lease, Role, User } from './generated/records';
 
@@ -41,11 +40,12 @@ export class EtcdBuckets {
   }
 
   /** Takes the records in the order of a snapshot. */
-  add({ key, value, change }: CheckedRecord): void {
+  add(record: EngineEntry, change: ChangeCursor | undefined): void {
     if (change !== undefined) {
       this.#addChange(change);
       return;
     }
+    const { key, value } = record;
     switch (key[0] as number) {
       case NAMESPACE.lease: {
         const { leaseId: id, ttlSeconds: ttl, ...lease } = decodeLease(LOCATION, key, value);
@@ -101,17 +101,14 @@ export class EtcdBuckets {
     }
   }
 
-  #addChange(change: StoredChange): void {
+  #addChange(change: ChangeCursor): void {
     assert(change.kind !== 'deleteRange', 'a snapshot has a record for each deleted key');
-    const isPut = change.kind === 'put';
-    const keyBytes = isPut ? REVISION_BYTES : REVISION_BYTES + 1;
-    const entry = KeyValue.encodePooled(
-      isPut ? change.keyValue : { key: change.key },
-      keyBytes,
-      (bytes) => this.#writer.reserve(keyBytes, bytes - keyBytes),
-    );
-    writeRevision(entry, change.main, change.sub);
-    if (!isPut) entry[REVISION_BYTES] = DELETION_MARK;
+    const keyBytes = change.kind === 'put' ? REVISION_BYTES : REVISION_BYTES + 1;
+    const at = this.#writer.reserve(keyBytes, recordPairBytes(change));
+    const { leaf } = this.#writer;
+    writeRevision(leaf, at, change.main, change.sub);
+    if (change.kind !== 'put') leaf[at + REVISION_BYTES] = DELETION_MARK;
+    writeRecordPair(change, leaf, at + keyBytes);
     this.#lastMain = change.main;
   }
 }
@@ -147,7 +144,7 @@ function authBuckets(records: readonly EngineEntry[]): Buckets {
 
 function revisionKey(main: number): Uint8Array {
   const key = new Uint8Array(REVISION_BYTES);
-  writeRevision(key, main, 0);
+  writeRevision(key, 0, main, 0);
   return key;
 }
 
@@ -155,8 +152,8 @@ const revisionView = new DataView(new ArrayBuffer(REVISION_BYTES));
 const revisionBytes = new Uint8Array(revisionView.buffer).fill(SEPARATOR);
 
 /** A view on each target would cost more than the copy. */
-function writeRevision(target: Uint8Array, main: number, sub: number): void {
+function writeRevision(target: Uint8Array, at: number, main: number, sub: number): void {
   writeU64(revisionView, 0, main);
   writeU64(revisionView, 9, sub);
-  target.set(revisionBytes);
+  target.set(revisionBytes, at);
 }

@@ -36,7 +36,7 @@ export async function encodeEtcdFile(
   const writer = new BboltWriter();
   const buckets = new EtcdBuckets(writer, compactRevision);
   for await (const piece of state) {
-    for (const record of check.take(piece)) buckets.add(record);
+    check.look(piece, (record, change) => buckets.add(record, change));
     if (writer.pendingBytes >= WRITE_BYTES) await spool.append(writer.take());
   }
   check.finish();

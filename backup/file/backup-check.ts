@@ -3,7 +3,8 @@ import { isLegacySnapshot, LegacySnapshotCheck } from '../../store/legacy';
 import { SnapshotCheck, type SnapshotHeader } from '../../store/state';
 
 /** What the checks of both formats have in common. */
-export interface BackupCheck extends Pick<SnapshotCheck, 'offset' | 'keys' | 'look' | 'finish'> {
+export interface BackupCheck extends Pick<SnapshotCheck, 'offset' | 'keys' | 'finish'> {
+  look(piece: Uint8Array): void;
   readonly header: Pick<SnapshotHeader, 'clusterId'> & {
     readonly applied: Pick<SnapshotHeader['applied'], 'revision' | 'compactRevision'>;
   };

@@ -15,12 +15,15 @@ export async function readSnapshotMembers(file: SnapshotFile): Promise<readonly 
 async function membersAtStart(pieces: AsyncIterable<Uint8Array>): Promise<MemberRecord[]> {
   const members: MemberRecord[] = [];
   const parser = new SnapshotStreamParser();
+  let last = 0;
   try {
     for await (const piece of pieces) {
-      for (const item of parser.take(piece)) {
-        if (item.kind === 'end' || (item.key[0] as number) > NAMESPACE.member) return members;
-        if (item.key[0] === NAMESPACE.member) members.push(...intactMember(item.key, item.value));
-      }
+      parser.take(piece, (record) => {
+        last = Math.max(last, record.namespace);
+        if (last !== NAMESPACE.member || record.namespace !== last) return;
+        members.push(...intactMember(record.key, record.value));
+      });
+      if (last > NAMESPACE.member) break;
     }
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;

@@ -96,7 +96,7 @@ async function listFile(
   const place = (record: EngineEntry): number =>
     start + check.offset + encodedBytes(record) - record.value.length;
   await checkSnapshotFile(file, onProgress, check, (piece) => {
-    for (const record of check.take(piece)) places.add(record, place);
+    check.look(piece, (record) => places.add(record, place));
   });
   const read = (offset: number, length: number): Uint8Array => {
     const bytes = Buffer.allocUnsafe(length);
@@ -131,7 +131,7 @@ async function listCopy(
   }
   const check = new SnapshotCheck(snapshot.header, { buildsIndex: true });
   for await (const piece of snapshot.pieces()) {
-    for (const record of check.take(piece)) places.add(record, place);
+    check.look(piece, (record) => places.add(record, place));
   }
   check.finish();
   return { ...contentOf(check), madeMs: (await openSnapshotFile(path)).madeMs, places, read };

@@ -87,3 +87,42 @@ export function bytesId(bytes: Uint8Array): string {
   // Half the cost of making a Buffer first; every write asks for this once or twice.
   return latin1Slice.call(bytes, 0, bytes.length);
 }
+
+// It takes any `Uint8Array`, and unlike `set` needs no view for a part of one.
+const { copy } = Buffer.prototype as {
+  readonly copy: (
+    this: Uint8Array,
+    target: Uint8Array,
+    at: number,
+    from: number,
+    to: number,
+  ) => void;
+};
+/** Up to this length, a loop is quicker than a call of native code. */
+const LOOP_BYTES_MAX = 32;
+
+/** Copies `source` from `from` to `to` into other memory, and returns the offset after it. */
+export function copyRange(
+  source: Uint8Array,
+  from: number,
+  to: number,
+  target: Uint8Array,
+  at: number,
+): number {
+  if (to - from > LOOP_BYTES_MAX) copy.call(source, target, at, from, to);
+  else for (let i = from; i < to; i++) target[at + i - from] = source[i] as number;
+  return at + to - from;
+}
+
+/** Gives short parts of other bytes as arrays of their own, by reusing one for each length. */
+export class ScratchViews {
+  readonly #bytes = new Uint8Array(512);
+  readonly #views: (Uint8Array | undefined)[] = new Array<undefined>(513);
+
+  /** The bytes of `source` from `from` to `to`, until the next call. */
+  of(source: Uint8Array, from: number, to: number): Uint8Array {
+    if (to - from > this.#bytes.length) return source.subarray(from, to);
+    copyRange(source, from, to, this.#bytes, 0);
+    return (this.#views[to - from] ??= this.#bytes.subarray(0, to - from));
+  }
+}

@@ -3,6 +3,7 @@
  * function is MurmurHash3 x86_128; all four lanes may be seeded, so one hash continues another.
  * A sum adds lane by lane modulo 2^32, so members can be added and taken away in any order.
  */
+import { copyRange } from './bytes';
 
 /** Four 32-bit lanes. */
 export type Hash128 = Int32Array;
@@ -12,21 +13,18 @@ const PIECE_BYTES = 8192;
 /** Input is copied here to be read in words, which costs less than a view on each input. */
 const piece = new Uint8Array(PIECE_BYTES + BLOCK_BYTES);
 const pieceView = new DataView(piece.buffer);
-const PADDING = new Uint8Array(BLOCK_BYTES);
 
 /** The hash sum of an empty set: all lanes zero. */
 export function emptyHash128(): Hash128 {
   return new Int32Array(4);
 }
 
-/** Hashes `bytes` into `lanes`, which holds zeros at first, or the hash to continue. */
-export function hash128(bytes: Uint8Array, lanes: Hash128): void {
-  let rest = bytes;
-  for (; rest.length > PIECE_BYTES; rest = rest.subarray(PIECE_BYTES)) {
-    absorb(rest.subarray(0, PIECE_BYTES), lanes);
-  }
-  absorb(rest, lanes);
-  finish(lanes, bytes.length);
+/** Hashes `bytes`, or a part, into `lanes`, which holds zeros at first, or the hash to continue. */
+export function hash128(bytes: Uint8Array, lanes: Hash128, from = 0, to = bytes.length): void {
+  let at = from;
+  for (; to - at > PIECE_BYTES; at += PIECE_BYTES) absorb(bytes, at, PIECE_BYTES, lanes);
+  absorb(bytes, at, to - at, lanes);
+  finish(lanes, to - from);
 }
 
 export function addHash128(sum: Hash128, hash: Hash128): void {
@@ -46,16 +44,15 @@ export function hash128ToHex(hash: Hash128): string {
  * The loop uses only local names. In a bundle a module's constants become variables, which V8 would
  * load and check at each use, and that takes several times as long as the hash itself.
  */
-function absorb(bytes: Uint8Array, lanes: Hash128): void {
+function absorb(bytes: Uint8Array, from: number, length: number, lanes: Hash128): void {
   const { imul } = Math;
   const words = pieceView;
   const C1 = 0x239b_961b;
   const C2 = 0xab0e_9789 | 0;
   const C3 = 0x38b3_4ae5;
   const C4 = 0xa1e3_8b93 | 0;
-  const { length } = bytes;
-  piece.set(bytes);
-  piece.set(PADDING, length);
+  copyRange(bytes, from, from + length, piece, 0);
+  for (let at = length; at < length + 16; at += 4) words.setInt32(at, 0);
   let h1 = lanes[0] as number;
   let h2 = lanes[1] as number;
   let h3 = lanes[2] as number;

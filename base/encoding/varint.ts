@@ -27,7 +27,7 @@ export function writeVarint(target: Uint8Array, offset: number, value: number): 
 
 /** Reads counters one after the other; throws a `RangeError` for bytes that hold none. */
 export class VarintReader {
-  readonly bytes: Uint8Array;
+  bytes: Uint8Array;
   offset: number;
 
   constructor(bytes: Uint8Array, offset = 0) {

@@ -57,7 +57,7 @@ const WARM_UP = { inFlight: 100, requests: 40_000 };
 /** With many in flight, what runs once per batch stays cold. */
 const WARM_UP_SINGLES = { inFlight: 1, requests: 4_000 };
 const WARM_UP_RANGES = { inFlight: 1, requests: 15 };
-/** Each of the three members keeps a range after its second read. */
+/** 0.10.0 keeps a response after its second read, on each of the three members. */
 const FILL_CACHES = { inFlight: 1, requests: 6 };
 /** One round's rate depends on how its puts happen to be batched. */
 const FAN_OUT_ROUNDS = 8;
@@ -131,7 +131,7 @@ async function benchList(context: Context): Promise<void> {
     request: () => KV.range.request.encode({ key, rangeEnd: prefixRangeEnd(key), limit: limit() }),
     responseBytesMin: RANGE.keys * RANGE.value.length,
   });
-  // Another limit each time keeps keelson from caching it. Every limit is above the count.
+  // Another limit each time keeps a store from reusing a response. Every limit is above the count.
   let limit = RANGE.keys;
   const uncached = rangeOf(() => ++limit);
   for (const peer of context.peers) {

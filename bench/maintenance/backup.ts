@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- backup`: what a backup costs a member of etcd and of `keelson etcd`, and how long
- * each takes to turn etcd's backup into a data directory.
+ * `npm run bench -- backup`: what a backup and `HashKV` cost a member of etcd and of `keelson etcd`,
+ * and how long each takes to turn etcd's backup into a data directory.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -61,8 +61,9 @@ export async function benchBackup(
       sides.map(({ name }) => name),
     );
     const rows = {
-      backup: backups,
-      "backup: the member's CPU": backups.map(({ cpu = 0 }) => ({ value: cpu })),
+      backup: backups.map(({ backup }) => backup),
+      "backup: the member's CPU": backups.map(({ backup }) => ({ value: backup.cpu ?? 0 })),
+      '`HashKV`': backups.map(({ hash }) => hash),
       "restore of etcd's backup": restores,
       "restore of etcd's backup: CPU": restores.map(({ cpu = 0 }) => ({ value: cpu })),
     };
@@ -75,12 +76,12 @@ export async function benchBackup(
   }
 }
 
-/** Fills a new member, and saves its backup. The figures are in seconds. */
+/** Fills a new member, saves its backup, and has it hash its keys. The figures are in seconds. */
 async function backUp(
   launch: EtcdOptions,
   { gib, valueBytes }: Size,
   file: string,
-): Promise<Result> {
+): Promise<Record<'backup' | 'hash', Result>> {
   const flags = [
     `--quota-backend-bytes=${Math.ceil(2 * gib * (1 + RECORD_BYTES / valueBytes)) * GIB}`,
   ];
@@ -93,7 +94,10 @@ async function backUp(
     const before = cpuSeconds();
     const save = [`--endpoints=${member.url}`, '--command-timeout=1h', 'snapshot', 'save', file];
     const { value } = await timed('etcdctl', save);
-    return { value, cpu: cpuSeconds() - before };
+    const saved = { ms: performance.now(), cpu: cpuSeconds() };
+    await client.hashKv();
+    const hash = { value: (performance.now() - saved.ms) / 1000, cpu: cpuSeconds() - saved.cpu };
+    return { backup: { value, cpu: saved.cpu - before }, hash };
   } finally {
     client.close();
     await member.close();

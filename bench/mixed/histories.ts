@@ -29,7 +29,7 @@ export const HISTORIES = {
   deleted: { group: 'deleted', keys: 1_000, step: 1, versions: 200 },
 } as const satisfies Record<string, History>;
 
-/** A range of 1,000 such values stays below the size that keelson's range cache takes. */
+/** With small values, the time of a read is that of finding its versions. */
 export const SMALL_VALUE = new Uint8Array(100).fill(0x61);
 
 const PAIRS_PER_TXN = 100;

@@ -1,5 +1,5 @@
 /** Bugs in linearizable reads, in Raft and in the caches above it. */
-import { cluster, sim, test, type Mutant } from './mutant';
+import { cluster, sim, storage, test, type Mutant } from './mutant';
 
 /** Each serves a stale read. */
 export const READ_MUTANTS: readonly Mutant[] = [
@@ -69,16 +69,43 @@ export const READ_MUTANTS: readonly Mutant[] = [
     killers: [test('store/replica/snapshots/snapshot')],
   },
   {
-    name: 'hot range: it is served before its watch has caught up',
+    name: 'record cache: a pair points into a slab that is reused',
     rule: 'S56',
     patches: [
       {
-        file: 'store/etcd/services/hot-ranges.ts',
-        old: `this.#store.openWatch(range, (validAt + 1) as Revision,`,
-        new: `this.#store.openWatch(range, 0 as Revision,`,
+        file: 'store/mvcc/change-cursor.ts',
+        old: `    if (this.isBorrowed) this.#copy();`,
+        new: ``,
       },
     ],
-    killers: [test('store/etcd/services/hot-ranges')],
+    killers: [test('store/mvcc/record-cache'), storage()],
+  },
+  {
+    name: 'record cache: a slab is cleared before its records are unlinked',
+    rule: 'S56',
+    patches: [
+      {
+        file: 'store/mvcc/record-cache.ts',
+        old: `    slab.used = 0;`,
+        new: `    slab.used = 0;\n    if (words[READS_LEFT] !== 0) return void bytes.fill(0, 0, used);`,
+      },
+    ],
+    killers: [test('store/mvcc/record-cache'), storage()],
+  },
+  {
+    name: 'record cache: a record enters before its checksum is verified',
+    rule: 'S56',
+    patches: [
+      {
+        file: 'store/state/read/record-reader.ts',
+        old: `    cursor.check(engine.location, key, value);`,
+        new:
+          `    const [main, sub] = [Buffer.from(key).readUInt32BE(5), Buffer.from(key).readUInt32BE(9)];\n` +
+          `    if (cache?.has(main, sub) === false) cache.addWritten(main, sub, value, value.length - 4);\n` +
+          `    cursor.check(engine.location, key, value);`,
+      },
+    ],
+    killers: [test('store/state/read/cached-reads')],
   },
   {
     name: 'a cache that may be old serves consistent reads',

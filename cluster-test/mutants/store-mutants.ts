@@ -106,8 +106,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/state/snapshot/state-export.ts',
-        old: `      yield chunk;`,
-        new: `      yield chunk.filter(({ key }) => key[0] !== NAMESPACE.lease);`,
+        old: `        this.#pieces.add(record);`,
+        new: `        if (record.key[0] !== NAMESPACE.lease) this.#pieces.add(record);`,
       },
     ],
     killers: [test('store/state/snapshot/snapshot')],

@@ -90,6 +90,7 @@ t.test('a damaged previous value ends the watch that needs it, and no other (S7)
   const { bench, watch, synced } = await open(t);
   const needs = watch('a', 'b');
   const other = watch('b', 'c');
+  bench.store.cache.close();
   bench.engine.corrupt(changeKey(2, 0), undefined);
   await bench.apply(putAll('a', '2'));
   await bench.apply(putAll('b', '2'));

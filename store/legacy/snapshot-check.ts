@@ -36,11 +36,6 @@ const NAMESPACES = new Set([
   ...TABLE_NAMESPACES,
 ]);
 
-/** An old record, and the change that it becomes. */
-export interface LegacyEntry extends EngineEntry {
-  readonly change: StoredChange | undefined;
-}
-
 /** Whether a stream of records is from 0.9.0 or older. Throws for a corrupt or unknown header. */
 export function isLegacySnapshot(header: Uint8Array): boolean {
   return decodeSnapshotHeader(LOCATION, header).schema < SCHEMA_VERSION;
@@ -86,27 +81,22 @@ export class LegacySnapshotCheck {
     }));
   }
 
-  /** Yields views of the records that this piece completes. Pieces may be split anywhere. */
-  *take(piece: Uint8Array): Generator<LegacyEntry> {
+  /** Checks the records that this piece completes. Pieces may be split anywhere. */
+  look(piece: Uint8Array, onRecord?: (entry: EngineEntry, change?: StoredChange) => void): void {
     try {
-      for (const item of this.#parser.take(piece)) {
-        if (item.kind === 'end') this.#checkCounts(item.counts);
-        else yield { key: item.key, value: item.value, change: this.#add(item) };
-      }
+      this.#parser.take(piece, ({ key, value }) => {
+        const change = this.#add({ key, value });
+        onRecord?.({ key, value }, change);
+      });
     } catch (error) {
       throw asSnapshotDamage(error);
     }
-  }
-
-  /** Checks the next piece, and discards its records. */
-  look(piece: Uint8Array): void {
-    const records = this.take(piece);
-    while (records.next().done !== true) continue;
+    if (this.#parser.counts !== undefined) this.#checkCounts(this.#parser.counts);
   }
 
   /** Runs the final checks after the last piece. */
   finish(): void {
-    if (!this.#parser.isAtEnd) throw snapshotDamage('unexpected end of data');
+    if (this.#parser.counts === undefined) throw snapshotDamage('unexpected end of data');
     if (!this.#isPositionRight) {
       throw snapshotDamage('the applied position does not match the header');
     }

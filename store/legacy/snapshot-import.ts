@@ -28,7 +28,7 @@ export async function upgradeSnapshot(
   const writer = new StateWriter(scratch);
   try {
     for await (const piece of old.pieces) {
-      for (const entry of check.take(piece)) writer.add(entry, entry.change);
+      check.look(piece, (entry, change) => writer.add(entry, change));
       await writer.bulk.startWrite();
     }
     check.finish();

@@ -12,8 +12,8 @@
  */
 import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import type { KeyRange, KeyValue, Revision } from '../kv';
-import { decodeBody, type BodyReader, type RecordWriter } from './checked-record';
-import { NAMESPACE, revisionOfKey } from './keyspace';
+import type { RecordWriter } from './checked-record';
+import { NAMESPACE } from './keyspace';
 
 /** The place of a change: its revision, and its number within that. */
 export interface ChangePosition {
@@ -50,11 +50,14 @@ export interface StoredRangeDelete extends ChangeBase {
 /** What one record holds. */
 export type StoredChange = StoredPut | StoredDelete | StoredRangeDelete;
 
-const KINDS = { put: 0, delete: 1, deleteRange: 2 } as const;
-const LAST = 0x80;
+/** The first byte of a body is one of these, plus {@link LAST} in a revision's last record. */
+export const KINDS = { put: 0, delete: 1, deleteRange: 2 } as const;
+export const LAST = 0x80;
 
 /** How many subs a change takes. */
-export function subsOf(change: StoredChange): number {
+export function subsOf(
+  change: { kind: 'put' | 'delete' } | Pick<StoredRangeDelete, 'kind' | 'count'>,
+): number {
   return change.kind === 'deleteRange' ? change.count : 1;
 }
 
@@ -77,43 +80,4 @@ export function encodeChange(
     writer.varint(change.count).optionalId(change.leaseId).lengthAndRaw(start).raw(end);
   }
   return writer.finish();
-}
-
-/** Checks and reads a record. Its bytes are views on `engineValue`. */
-export function decodeChange(
-  location: string,
-  engineKey: Uint8Array,
-  engineValue: Uint8Array,
-): StoredChange {
-  return decodeBody(location, engineKey, engineValue, (body) => readChange(engineKey, body));
-}
-
-function readChange(engineKey: Uint8Array, body: BodyReader): StoredChange {
-  const { main, sub } = revisionOfKey(engineKey);
-  const first = body.u8();
-  const isLast = first >= LAST;
-  switch (first & ~LAST) {
-    case KINDS.put:
-      return { kind: 'put', main, sub, isLast, keyValue: readPair(body, main) };
-    case KINDS.delete:
-      return { kind: 'delete', main, sub, isLast, key: body.rest() };
-    case KINDS.deleteRange: {
-      const count = body.next();
-      const leaseId = body.optionalId();
-      const start = body.raw(body.next());
-      const end = body.rest();
-      const range = { start, end: end.length === 0 ? undefined : end };
-      return { kind: 'deleteRange', main, sub: sub + 1 - count, isLast, range, leaseId, count };
-    }
-    default:
-      throw new RangeError('Unknown kind of change');
-  }
-}
-
-function readPair(body: BodyReader, modRevision: Revision): KeyValue {
-  const key = body.raw(body.next());
-  const createRevision = body.next() as Revision;
-  const version = body.next();
-  const leaseId = body.optionalId();
-  return { key, value: body.rest(), createRevision, modRevision, version, leaseId };
 }

@@ -5,7 +5,7 @@
  */
 import { assert } from '../../base/assert';
 import { bytesId, viewOf } from '../../base/encoding/bytes';
-import { crc32 } from '../../base/encoding/crc32';
+import { crc32, crc32Between } from '../../base/encoding/crc32';
 import { hexIdFromBytes, NO_ID, writeHexId } from '../../base/encoding/hex-id';
 import { writeU64 } from '../../base/encoding/safe-integer';
 import { VarintReader, writeVarint } from '../../base/encoding/varint';
@@ -121,7 +121,7 @@ export class RecordWriter {
   finish(): { readonly key: Uint8Array; readonly value: Uint8Array } {
     assert(this.#keyBytes > 0, 'a record has a key before its body');
     const start = this.#start;
-    this.u32(crc32(this.#bytes.subarray(start, this.#end)));
+    this.u32(crc32Between(this.#bytes, start, this.#end, 0));
     return { key: this.#bytes.subarray(start, start + this.#keyBytes), value: this.bodySoFar() };
   }
 
@@ -139,9 +139,9 @@ export class RecordWriter {
   }
 }
 
-/** The checksum that a record ends with. */
-export function recordCrc(value: Uint8Array): number {
-  const at = value.length - CRC_BYTES;
+/** The checksum that a record's value ends with. */
+export function recordCrc(value: Uint8Array, end = value.length): number {
+  const at = end - CRC_BYTES;
   const high = ((value[at] as number) << 8) | (value[at + 1] as number);
   return high * 0x1_0000 + (((value[at + 2] as number) << 8) | (value[at + 3] as number));
 }

@@ -10,11 +10,12 @@ export {
   type RecordSink,
   recordCrc,
 } from './checked-record';
-export { decodeChange, encodeChange, subsOf, type ChangePosition } from './change-record';
+export { ChangeCursor, decodeChange } from './change-cursor';
+export { encodeChange, subsOf, type ChangePosition } from './change-record';
 export type { StoredChange, StoredDelete, StoredPut, StoredRangeDelete } from './change-record';
 export { ChangeSequence, cutOf, type HistoryStart } from './change-sequence';
 export { HISTORY_ENTRY_BYTES, type RecordName } from './key-index/history-queue';
-export type { IndexReader, Version } from './key-index/index-reader';
+export { RecordNames, type IndexReader, type Version } from './key-index/index-reader';
 export {
   decodeIndexPart,
   decodeIndexRecord,
@@ -25,6 +26,7 @@ export {
 } from './key-index/index-record';
 export { KeyIndex } from './key-index/key-index';
 export { Replay } from './key-index/replay';
+export { RecordCache } from './record-cache';
 export { addToStateHash, hashPair } from './state-hash';
 export { TableSums } from './table-sums';
 export { decodeGrants, decodeNewGrants, putGrants, putNewGrants } from './grants-record';
@@ -33,6 +35,7 @@ export { decodeUntimed, putUntimed, type UntimedRecord } from './untimed-record'
 export { decodeRetained, putRetained, type RetainedRecord } from './retained-record';
 export { beginJournal, decodeJournal } from './journal';
 export {
+  CHANGE_KEY_BYTES,
   changeBounds,
   changeKey,
   indexPartKey,
@@ -41,6 +44,7 @@ export {
   NAMESPACE,
   namespaceBounds,
   revisionOfKey,
+  writeChangeKey,
 } from './keyspace';
 export { decodeLease, putLease, type LeaseRecord } from './lease-record';
 export { decodeMember, decodeRemovedMember, putMember } from './member-record';
@@ -72,7 +76,7 @@ export {
 } from './meta';
 export { checkReadRevision, compactedError, futureError } from './read-revision';
 export { candidatesOf, pairPicker, picksByValue } from './selection';
-export type { Candidates, OnPart, PickedPairs, WantedPairs } from './selection';
+export type { Candidates, OnPart, OnRecord, PickedPairs, WantedPairs } from './selection';
 export type { WriteOutcome } from './session-record';
 export { SESSION_LIMITS, SESSIONS_MAX, SessionTable } from './session-table';
 export { isRestored, snapshotMetaKeys, TABLE_NAMESPACES } from './snapshot-content';

@@ -60,6 +60,13 @@ export function changeKey(main: number, sub: number): Uint8Array {
   return revisionKey(NAMESPACE.change, main, sub);
 }
 
+/** Writes a {@link changeKey} at `at`. */
+export function writeChangeKey(target: Uint8Array, at: number, main: number, sub: number): void {
+  target[at] = NAMESPACE.change;
+  writeU64(target, at + 1, main);
+  writeU32(target, at + 9, sub);
+}
+
 /** The changes with `from` <= main < `to`; without `to`, all later ones. */
 export function changeBounds(from: number, to?: number): Bounds {
   const end = to === undefined ? after(NAMESPACE.change) : changeKey(to, 0);
@@ -76,9 +83,19 @@ export function revisionOfKey(engineKey: Uint8Array): { main: Revision; sub: num
   assert(engineKey.length === CHANGE_KEY_BYTES, 'a revision key has 13 bytes', {
     length: engineKey.length,
   });
-  const main = readU32(engineKey, 1) * TWO_32 + readU32(engineKey, 5);
+  return { main: mainOfKey(engineKey, 0), sub: subOfKey(engineKey, 0) };
+}
+
+/** The revision in the key of a change, which begins at `at`. */
+export function mainOfKey(bytes: Uint8Array, at: number): Revision {
+  const main = readU32(bytes, at + 1) * TWO_32 + readU32(bytes, at + 5);
   assert(isCounter(main), 'a stored revision is a safe integer', { main });
-  return { main: main as Revision, sub: readU32(engineKey, 9) };
+  return main as Revision;
+}
+
+/** The sub in the key of a change, which begins at `at`. */
+export function subOfKey(bytes: Uint8Array, at: number): number {
+  return readU32(bytes, at + 9);
 }
 
 /** `50 u64(leaseId)`. */

@@ -11,12 +11,16 @@ import { EMPTY_BYTES } from '../../base/encoding/bytes';
 import { Heap } from '../../base/bundled/heap-js';
 import { pairBytes } from '../answer-size';
 import type { KeyValue, Selection, SortTarget } from '../kv';
+import type { ChangeCursor } from './change-cursor';
 
 /** Receives leading pairs of a result; `offset` counts the pairs before them. */
 export type OnPart = (part: {
   readonly offset: number;
   readonly keyValues: readonly KeyValue[];
 }) => void;
+
+/** Receives a pair as its record, and is done with it when it returns. */
+export type OnRecord = (record: ChangeCursor, offset: number) => void;
 
 /** Small enough to stay in the CPU cache between reading and sending. */
 const PART_BYTES = 192 * 1024;
@@ -31,13 +35,15 @@ export interface WantedPairs {
   readonly selection?: Selection;
   /** Streams a long result that is in key order. The result then holds only the rest. */
   readonly onPart?: OnPart;
+  /** Gets all pairs of a result in key order whose records are read, in place of `onPart`. */
+  readonly onRecord?: OnRecord;
 }
 
 /** The selected pairs, and whether a limit truncated them. */
 export interface PickedPairs {
   readonly keyValues: readonly KeyValue[];
   readonly more: boolean;
-  /** How many pairs went to `onPart`, if any. */
+  /** How many pairs went to `onPart` or `onRecord`, if any. */
   readonly offset?: number;
 }
 
@@ -45,6 +51,7 @@ export interface PickedPairs {
 export interface PairPicker {
   /** Returns false once no later pair can be selected. */
   take(keyValue: KeyValue): boolean;
+  takeRecord(record: ChangeCursor): boolean;
   finish(): PickedPairs;
 }
 
@@ -100,12 +107,9 @@ class PickerInKeyOrder implements PairPicker {
   }
 
   take(keyValue: KeyValue): boolean {
-    const { limit = 0, keysOnly = false, bytesMax = Infinity, selection } = this.#wanted;
+    const { keysOnly = false, selection } = this.#wanted;
     if (selection !== undefined && !isWithin(keyValue, selection)) return true;
-    if ((limit > 0 && this.#offset + this.#keyValues.length >= limit) || this.#bytes >= bytesMax) {
-      this.#more = true;
-      return false;
-    }
+    if (this.#isFull()) return false;
     const pair = keysOnly ? withoutValue(keyValue) : keyValue;
     this.#bytes += pairBytes(pair);
     this.#keyValues.push(pair);
@@ -113,9 +117,26 @@ class PickerInKeyOrder implements PairPicker {
     return true;
   }
 
+  takeRecord(record: ChangeCursor): boolean {
+    const { selection, onRecord } = this.#wanted;
+    if (selection !== undefined && !isWithin(record, selection)) return true;
+    if (onRecord === undefined) return this.take(record.pair());
+    if (this.#isFull()) return false;
+    this.#bytes += record.pairBytes;
+    onRecord(record, this.#offset++);
+    return true;
+  }
+
   finish(): PickedPairs {
     const picked = { keyValues: this.#keyValues, more: this.#more };
     return this.#offset === 0 ? picked : { ...picked, offset: this.#offset };
+  }
+
+  /** Asked when there is another pair. */
+  #isFull(): boolean {
+    const { limit = 0, bytesMax = Infinity } = this.#wanted;
+    const isAtLimit = limit > 0 && this.#offset + this.#keyValues.length >= limit;
+    return (this.#more = isAtLimit || this.#bytes >= bytesMax);
   }
 
   #streamPart(): void {
@@ -169,6 +190,10 @@ class SortingPicker implements PairPicker {
     return this.#left > 0;
   }
 
+  takeRecord(record: ChangeCursor): boolean {
+    return this.take(record.pair());
+  }
+
   finish(): PickedPairs {
     const keyValues: KeyValue[] = [];
     for (let last = this.#kept.pop(); last !== undefined; last = this.#kept.pop()) {
@@ -204,7 +229,10 @@ function hasBounds(selection: Selection): boolean {
   return bounds.some((bound) => bound !== undefined && bound !== 0);
 }
 
-function isWithin({ modRevision, createRevision }: KeyValue, selection: Selection): boolean {
+function isWithin(
+  { modRevision, createRevision }: KeyValue | ChangeCursor,
+  selection: Selection,
+): boolean {
   const { minModRevision = 0, minCreateRevision = 0 } = selection;
   const { maxModRevision = 0, maxCreateRevision = 0 } = selection;
   return (

@@ -12,7 +12,6 @@ import type { AuthStep, AuthTable } from '../auth';
 import type { KeyRange, KeyValue, Revision, WatchEvent } from '../kv';
 import { putAlarms } from './alarm-record';
 import { authDifferences, type AuthRecord } from './auth-record';
-import type { ChangePosition } from './change-record';
 import { RecordWriter, type RecordSink } from './checked-record';
 import { putJournal } from './journal';
 import type { Version } from './key-index/index-reader';
@@ -21,13 +20,16 @@ import { leaseKey, memberKey } from './keyspace';
 import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
 import { putApplied, type AppliedRecord, type Configuration } from './meta';
+import type { RecordCache } from './record-cache';
 import type { SessionTable } from './session-table';
 import { addToStateHash, removeFromStateHash } from './state-hash';
 import { TableSums } from './table-sums';
 
-/** The state before the batch. The index and the sessions change in place. */
+/** The state before the batch. The index, the cache and the sessions change in place. */
 export interface StateSource {
   readonly index: KeyIndex;
+  /** Gets a copy of each change. */
+  readonly cache?: RecordCache;
   readonly leases: Pick<ReadonlyMap<string, LeaseRecord>, 'get'>;
   readonly members: MemberTable;
   readonly alarms: Alarms;
@@ -38,6 +40,7 @@ export interface StateSource {
 /** The change of one key. */
 export interface StagedEvent {
   readonly sub: number;
+  readonly record: Uint8Array;
   readonly replaced: Version | undefined;
   /** The previous pair is read only if a watch wants it. */
   readonly event: Omit<WatchEvent, 'previous'> & { previous: KeyValue | undefined };
@@ -72,6 +75,7 @@ export class StagedState {
   readonly encoders: Encoders;
   readonly sink: CountingSink;
   readonly index: KeyIndex;
+  readonly cache: RecordCache | undefined;
   readonly sessions: SessionTable;
   readonly revisions: StagedRevision[] = [];
   readonly #source: StateSource;
@@ -102,6 +106,7 @@ export class StagedState {
     this.sink = sink;
     this.encoders = encoders;
     this.index = source.index;
+    this.cache = source.cache;
     this.#tablesHash = applied.stateHash.slice();
     subtractHash128(this.#tablesHash, source.index.hash);
     this.revision = applied.revision;
@@ -113,12 +118,12 @@ export class StagedState {
     this.sessions = source.sessions;
   }
 
-  /** The pair of a put that this batch has staged, and the engine therefore lacks. */
-  readonly unwritten = ({ main, sub }: ChangePosition): KeyValue | undefined => {
+  /** The record of a change that this batch has staged, and the engine therefore lacks. */
+  readonly unwritten = (main: number, sub: number): Uint8Array | undefined => {
     if (main <= this.#base.revision) return undefined;
     const { events } = this.revisions[main - this.#base.revision - 1] as StagedRevision;
     const found = events[sub]?.sub === sub ? events[sub] : events.find((each) => each.sub === sub);
-    return found?.event.keyValue;
+    return found?.record;
   };
 
   lease(leaseId: string): LeaseRecord | undefined {

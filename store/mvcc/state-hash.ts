@@ -6,7 +6,7 @@
  *   varint create · varint mod · varint sub · varint version · lease · value · crc32 of all that
  */
 import { viewOf } from '../../base/encoding/bytes';
-import { crc32 } from '../../base/encoding/crc32';
+import { crc32Between } from '../../base/encoding/crc32';
 import { addHash128, emptyHash128, hash128, subtractHash128 } from '../../base/encoding/hash128';
 import type { Hash128 } from '../../base/encoding/hash128';
 import { NO_ID, writeHexId } from '../../base/encoding/hex-id';
@@ -50,9 +50,10 @@ export function hashPair(pair: KeyValue, sub: number): Hash128 {
   }
   bytes.set(value, at);
   at += value.length;
-  view.setUint32(at, crc32(bytes.subarray(0, at)));
-  const engineKey = bytes.subarray(0, keyEnd);
-  hashRecord({ engineKey, engineValue: bytes.subarray(keyEnd, at + 4) }, lanes);
+  view.setUint32(at, crc32Between(bytes, 0, at, 0));
+  lanes[0] = lanes[1] = lanes[2] = lanes[3] = 0;
+  hash128(bytes, lanes, 0, keyEnd);
+  hash128(bytes, lanes, keyEnd, at + 4);
   return lanes;
 }
 

@@ -58,7 +58,8 @@ export class WriteTxn {
     state.index.put(pair, sub, bytes);
     state.grownBytes += bytes;
     const keyValue = ownPair(pair, record.value);
-    this.#events.push({ sub, replaced, event: { kind: 'put', keyValue, previous: undefined } });
+    const event = { kind: 'put', keyValue, previous: undefined } as const;
+    this.#events.push({ sub, record: record.value, replaced, event });
   }
 
   /** Deletes a key that exists. */
@@ -77,7 +78,8 @@ export class WriteTxn {
     const record = this.#write(change);
     this.#state.index.delete(key, change, record.key.length + record.value.length);
     const keyValue = tombstone(record.value.subarray(1, -CRC_BYTES), main);
-    this.#events.push({ sub, replaced, event: { kind: 'delete', keyValue, previous: undefined } });
+    const event = { kind: 'delete', keyValue, previous: undefined } as const;
+    this.#events.push({ sub, record: record.value, replaced, event });
   }
 
   /** Deletes the `count` keys of a range or a lease by one record. Yields where a turn is due. */
@@ -122,9 +124,12 @@ export class WriteTxn {
   }
 
   #write(change: StoredChange): ReturnType<typeof encodeChange> {
-    const { encoders, sink } = this.#state;
+    const { encoders, sink, cache } = this.#state;
     const record = encodeChange(encoders.changes, change);
     sink.put(record.key, record.value);
+    if (change.kind !== 'deleteRange') {
+      cache?.addWritten(this.main, this.#sub, record.value, record.value.length - CRC_BYTES);
+    }
     this.#sub += subsOf(change);
     return record;
   }

@@ -13,7 +13,7 @@ import type { Revision, Txn } from '../kv';
 import { changeKey, NAMESPACE } from '../mvcc';
 import { SimReplicas } from '../test-support/sim-replicas';
 import { readWatch } from '../test-support/watch-reader';
-import { DEFAULT_TUNING } from '../tuning';
+import { DEFAULT_TUNING, NO_CACHE } from '../tuning';
 import { reactionToDamage } from './damage-policy';
 import type { ReplicaConfig } from './replica-options';
 
@@ -29,7 +29,9 @@ const fail = (): Promise<never> => Promise.reject(DAMAGE);
 
 /** A cluster with the keys `a` and `k0` to `k9`. Its first member is to be damaged. */
 async function setUp(name: string, count: number, config: Partial<ReplicaConfig> = {}) {
-  const cluster = new SimReplicas(name, count, config);
+  // Otherwise no read of a new key would reach the engine.
+  const tuning = { ...NO_CACHE, ...config.tuning };
+  const cluster = new SimReplicas(name, count, { ...config, tuning });
   await cluster.startAll();
   await cluster.leader();
   const member = cluster.members[0]!;

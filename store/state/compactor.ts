@@ -6,7 +6,8 @@
 import type { FaultPoint } from '../../base/ports/fault-point';
 import type { KvEngine } from '../engine';
 import type { Revision } from '../kv';
-import { changeKey, META_KEYS, putMetaCounter, RecordWriter, type KeyIndex } from '../mvcc';
+import { changeKey, META_KEYS, putMetaCounter, RecordWriter } from '../mvcc';
+import type { KeyIndex, RecordCache } from '../mvcc';
 import type { StoreTuning } from '../tuning';
 
 /**
@@ -19,6 +20,7 @@ const REMOVED_PER_APPLIED = 2;
 export interface CompactorOptions {
   readonly engine: KvEngine;
   readonly index: KeyIndex;
+  readonly cache: RecordCache;
   readonly faults: FaultPoint;
   readonly tuning: StoreTuning;
   /** See `Retainer.removableBelow`. */
@@ -52,7 +54,7 @@ export class Compactor {
 
   /** Removes at most `versionsMax` of the versions that ended below `target`. */
   async slice(target: number, versionsMax = this.#nextSlice()): Promise<void> {
-    const { engine, index, faults } = this.#options;
+    const { engine, index, cache, faults } = this.#options;
     const { history } = index;
     const count = Math.min(versionsMax, history.length - history.countFrom(target));
     if (count === 0) return;
@@ -65,6 +67,7 @@ export class Compactor {
     await batch.write();
     this.#touchedBelow = touchedBelow;
     history.shift(count);
+    for (const { main, sub } of records) cache.remove(main, sub);
   }
 
   #nextSlice(): number {

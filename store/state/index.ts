@@ -8,7 +8,7 @@ export { FileImport } from './snapshot/file-import';
 export { ForeignSnapshot } from './snapshot/foreign-snapshot';
 export type { ForeignChange, ForeignState } from './snapshot/foreign-snapshot';
 export { BulkWriter } from './snapshot/bulk-writer';
-export { SnapshotCheck, type CheckedRecord } from './snapshot/snapshot-check';
+export { SnapshotCheck } from './snapshot/snapshot-check';
 export {
   asSnapshotDamage,
   decodeFilesHeader,

@@ -3,7 +3,7 @@ import { hash128ToHex } from '../../base/encoding/hash128';
 import { mark } from '../../base/mark';
 import { chunksOf, type KvEngine } from '../engine';
 import { isCorruption } from '../errors';
-import { changeBounds, decodeChange, decodeIndexPart, decodeIndexRecord } from '../mvcc';
+import { changeBounds, ChangeCursor, decodeIndexPart, decodeIndexRecord } from '../mvcc';
 import { ChangeSequence, checkedBody, indexPartKey, KeyIndex, META_KEYS, Replay } from '../mvcc';
 import type { HistoryStart, IndexItems, IndexRecord } from '../mvcc';
 import type { StoreTuning } from '../tuning';
@@ -46,10 +46,11 @@ export async function openIndex(
   const replay = new Replay({ ...state, location, revision }, index);
   let replayedBytes = 0;
   let changes = 0;
+  const record = new ChangeCursor();
   const iterator = engine.iterate(changeBounds(revision + 1));
   for await (const chunk of chunksOf(iterator, tuning.changeChunk.records)) {
     for (const { key, value } of chunk) {
-      replay.add(decodeChange(location, key, value), key.length + value.length);
+      replay.add(record.check(location, key, value).lend(), record.recordBytes);
       replayedBytes += value.length + tuning.storedIndex.changeBytes;
     }
     changes += chunk.length;
@@ -75,9 +76,10 @@ export async function isIndexLoadable(
       if (value === undefined) return false;
       checkedBody(location, key, value);
     }
+    const record = new ChangeCursor();
     const sequence = new ChangeSequence(location, stored.revision + 1);
     for await (const chunk of chunksOf(engine.iterate(changeBounds(stored.revision + 1)))) {
-      for (const { key, value } of chunk) sequence.add(decodeChange(location, key, value));
+      for (const { key, value } of chunk) sequence.add(record.check(location, key, value));
     }
     sequence.end(revision);
     return true;

@@ -15,7 +15,7 @@ import type { AuthTable } from '../auth';
 import type { KvEngine } from '../engine';
 import type { Revision, Txn, TxnResult } from '../kv';
 import type { KeySelection } from '../lease';
-import { makeEncoders, META_KEYS } from '../mvcc';
+import { makeEncoders, META_KEYS, RecordCache } from '../mvcc';
 import type { AppliedRecord, Configuration, KeyIndex, LeaseRecord, MemberTable } from '../mvcc';
 import type { StoreTuning } from '../tuning';
 import type { SizesPage, SizesRequest } from '../version-size';
@@ -76,6 +76,7 @@ export class StateStore {
   /** All keys and their versions. It can be a batch ahead of {@link revision}. */
   readonly index: KeyIndex;
   readonly indexStore: IndexStore;
+  readonly cache: RecordCache;
   /** Old events for watches. */
   readonly events: EventReader;
   /** Recent state hashes, for comparison with other members. */
@@ -111,7 +112,8 @@ export class StateStore {
     this.#applied = opened.applied;
     this.syncEveryBatch = this.#options.syncEveryBatch;
     this.#installed = opened.installed;
-    this.#source = new CurrentTables(opened);
+    const cache = (this.cache = new RecordCache(tuning.recordCache));
+    this.#source = new CurrentTables(opened, cache);
     this.#publishHashes();
     const applied = (): AppliedRecord => this.#applied;
     const isClosed = (): boolean => this.#isClosed;
@@ -121,12 +123,12 @@ export class StateStore {
       const { retainedRevision } = this.retainer;
       return { revision, compactRevision, retainedRevision, baseRevision, tuning };
     }, isClosed));
-    const records = new RecordReader({ engine, tuning, clock });
+    const records = new RecordReader({ engine, cache, tuning, clock });
     const serial = choreQueue(this.#serial);
-    const parts = { engine, index, records, serial, views, tuning, faults, clock };
+    const parts = { engine, cache, index, records, serial, views, tuning, faults, clock };
     const common = { ...parts, applied, isClosed, removableBelow };
     this.#scanSource = parts;
-    this.hashes = new StateHashes(applied, tuning.hashInterval);
+    const hashes = (this.hashes = new StateHashes(applied, tuning.hashInterval));
     const compactor = (this.compactor = new Compactor(common, opened.compactDone));
     const flusher = (this.flusher = new Flusher({ ...common, onFlushDamage }, opened.flushed));
     this.reclaimer = new Reclaimer({ ...common, flusher });
@@ -154,7 +156,6 @@ export class StateStore {
     this.fileSource = { ...common, retainer };
     this.checks = new StateChecks({ ...common, export: () => this.export('retained') });
     const budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
-    const { hashes } = this;
     this.#batchBase = { ...parts, source: this.#source, encoders: makeEncoders(), hashes, budget };
   }
 
@@ -317,6 +318,7 @@ export class StateStore {
     await this.#serial.idle();
     await this.flusher.idle();
     await this.#views.drained();
+    this.cache.close();
   }
 
   /** Flushes, and leaves the engine open for its owner to close. Idempotent. */
@@ -324,6 +326,7 @@ export class StateStore {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.exports.closeAll();
+    this.cache.close();
     await this.#serial.run(() => this.retainer.saveLast());
     const isDamaged = this.checks.hasFailedScrub || this.checks.engineDamage !== undefined;
     await this.indexStore.last(isDamaged);

@@ -63,6 +63,8 @@ export class Bench<Engine extends KvEngine = MemoryEngine> {
       options.onApplied?.(batch);
     };
     const store = await StateStore.open({ engine, clusterId: CLUSTER, ...options, onApplied });
+    // Such a test is about the reads that reach the engine.
+    if (engine instanceof ReadCounter) store.cache.close();
     return new Bench(engine, store, batches);
   }
 

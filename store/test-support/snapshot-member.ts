@@ -2,7 +2,7 @@
  * One member without Raft: its state, its applier and its store, to which a test gives entries and
  * snapshots by hand. Its engine set outlives it.
  */
-import { utf8 } from '../../base/encoding/bytes';
+import { bytesId, utf8 } from '../../base/encoding/bytes';
 import { nullLogger } from '../../base/ports/logger';
 import { SeededRandom } from '../../base/ports/random';
 import { Simulator } from '../../base/test-support/simulator';
@@ -186,6 +186,6 @@ export async function hashOf(member: SnapshotMember): Promise<string> {
   return JSON.stringify([
     member.state.current.applied(),
     member.state.current.revision(),
-    keyValues,
+    keyValues.map((pair) => ({ ...pair, key: bytesId(pair.key), value: bytesId(pair.value) })),
   ]);
 }

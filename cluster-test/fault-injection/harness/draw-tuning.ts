@@ -78,6 +78,7 @@ const LOW: Ranges<StoreTuning> = {
     stopBytesMin: BYTES,
     partBytes: [64, 16 * KIB],
   },
+  recordCache: { bytes: [256, 64 * KIB], slabBytes: [256, 4 * KIB] },
   rangeChunk: { records: SOME, bytes: BYTES },
   streamedRecords: SOME,
   lookups: {
@@ -125,7 +126,7 @@ const LOW_SHARE = { usual: 0.8, costly: 0.15 } as const;
 /** Thresholds for one store. Each has its own stream, so a new one leaves the others of a seed. */
 export function drawTuning(random: Random): StoreTuning {
   const tuning = drawGroup(LOW, DEFAULT_TUNING, random, LOW_SHARE.usual) as StoreTuning;
-  const { headroom } = tuning;
+  const { headroom, recordCache } = tuning;
   return {
     ...tuning,
     // A member that is above one level of free space must be above the lower ones.
@@ -133,6 +134,11 @@ export function drawTuning(random: Random): StoreTuning {
       floorBytes: headroom.floorBytes,
       lowBytes: headroom.lowBytes,
       resumeBytes: Math.max(headroom.resumeBytes, 2 * headroom.lowBytes),
+    },
+    // A cache without a slab is covered, but must be rare.
+    recordCache: {
+      bytes: recordCache.bytes + random.fork('slabs').below(8) * recordCache.slabBytes,
+      slabBytes: recordCache.slabBytes,
     },
     jobDelayFactor: random.fork('jobs').pick([1, 0.3, 0.1]),
   };

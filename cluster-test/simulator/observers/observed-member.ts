@@ -153,11 +153,12 @@ export function asksForNothing(frame: Uint8Array): boolean {
   return decodeBatch(frame).messages.every(({ kind }) => kind !== 'propose');
 }
 
-/** Thresholds at which a few keys split pages, make a large delete, and have their index stored. */
+/** Thresholds at which a few keys split pages, fill the cache, and make a large delete. */
 function drawIndexTuning(random: Random): Partial<StoreTuning> {
-  const { index, storedIndex, compactionSlice, batchLimits } = drawTuning(random);
+  const { index, storedIndex, compactionSlice, batchLimits, recordCache } = drawTuning(random);
   const keysMax = random.pick([1, 2, batchLimits.keysMax]);
-  return { index, storedIndex, compactionSlice, batchLimits: { ...batchLimits, keysMax } };
+  const drawn = { index, storedIndex, compactionSlice, recordCache };
+  return { ...drawn, batchLimits: { ...batchLimits, keysMax } };
 }
 
 /** The limits and periods that a swarm gives a replica. `random` is for those of its own. */

@@ -5,7 +5,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { emptyHash128, hash128 } from '../../../base/encoding/hash128';
 import { hasCode } from '../../../base/error';
-import type { KeyRange, ListOptions, Revision, Txn } from '../../../store/kv';
+import { EncodedPairs } from '../../../store/etcd/proto';
+import type { KeyRange, ListOptions, ListResult, Revision, Txn } from '../../../store/kv';
+import type { PickedPairs } from '../../../store/mvcc';
 import type { SizesPage } from '../../../store/version-size';
 import { whyUnreadable, type Model, type Position } from '../model/model';
 import { contains, pairsIn, select } from '../model/pairs';
@@ -88,7 +90,8 @@ async function checkKeys(
     if (read.kind === 'get') return store.get(Buffer.from(read.key, 'latin1'), options);
     const range = toBytes<KeyRange>(read.range);
     if (read.kind === 'count') return store.count(range, options);
-    return store.list(range, { ...toBytes<ListOptions>(read), ...options });
+    const wanted = { ...toBytes<ListOptions>(read), ...options };
+    return read.withCount ? listEncoded(store, range, wanted) : store.list(range, wanted);
   };
   const found = await readAt(member, read.revision, call, ({ revision }) => revision);
   if (found === undefined) return undefined;
@@ -107,6 +110,20 @@ async function checkKeys(
   const count = read.withCount ? pairs.length : undefined;
   expectSame(show(read), found, { revision, ...page, count });
   return page.keyValues;
+}
+
+/** Lists as etcd's API does, which always counts: the pairs are encoded from their records. */
+async function listEncoded(
+  store: Member['store'],
+  range: KeyRange,
+  options: ListOptions,
+): Promise<ListResult> {
+  const encoded = new EncodedPairs();
+  const { offset, ...found }: ListResult & PickedPairs = await store.list(range, {
+    ...options,
+    onRecord: (record) => encoded.addRecord(record),
+  });
+  return offset === undefined ? found : { ...found, keyValues: encoded.decode() };
 }
 
 /** A page may also end once it has about 4 MiB. */

@@ -101,9 +101,9 @@ export function checkErased(member: Member, revision: number): void {
     .map(startOf)
     .filter((text) => text.length === SEARCHED.bytes && !kept.has(text));
   const stride = Math.ceil(erased.length / SEARCHED.values);
-  const files = filesWith(
-    member.home.root,
-    erased.filter((_, at) => at % stride === 0),
-  );
+  const searched = erased.filter((_, at) => at % stride === 0);
+  const files = [...filesWith(member.home.root, searched)];
+  const { cache } = member.state;
+  if (searched.some((text) => cache.holds(Buffer.from(text, 'latin1')))) files.push('the cache');
   expect(files.length === 0, `After "defragmented", an erased value is in ${files.join(', ')}`);
 }

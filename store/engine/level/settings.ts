@@ -4,6 +4,10 @@ import type { StoreTuning } from '../../tuning';
 import type { LevelEngineOptions } from './contract';
 import { tableBytesFor } from './table-size';
 
+const same = (bytes: Uint8Array): Uint8Array => bytes;
+/** The binding takes any `Uint8Array`. The encoding `view` would wrap each in a new `Buffer`. */
+const BYTES = { name: 'bytes', format: 'buffer', encode: same, decode: same } as const;
+
 /** An engine's options, with their defaults. */
 export type TunedOptions = LevelEngineOptions & { tuning: StoreTuning; writeBufferBytes: number };
 
@@ -11,8 +15,8 @@ export type TunedOptions = LevelEngineOptions & { tuning: StoreTuning; writeBuff
 export function levelSettingsOf(options: TunedOptions): object {
   const { tuning } = options;
   return {
-    keyEncoding: 'view',
-    valueEncoding: 'view',
+    keyEncoding: BYTES,
+    valueEncoding: BYTES,
     writeBufferSize: options.writeBufferBytes,
     cacheSize: tuning.level.cacheBytes,
     blockSize: tuning.level.blockBytes,

@@ -40,3 +40,4 @@ export { EncodedPairs } from './encoded-pairs';
 export { fromJson, toJson, type Json } from './json';
 export { encodePieces, withEncodedPairs } from './pieces';
 export { inParts } from './parts';
+export { recordPairBytes, writeRecordPair } from './record-pair';

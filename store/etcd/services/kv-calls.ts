@@ -5,7 +5,6 @@ import type { KeyValue, Operation, OperationResult, Revision, Txn, TxnResult } f
 import type { Tap } from '../../wire';
 import type { Access } from '../access';
 import { GrpcError, onServerStream, onUnary, type Call, type Implementation } from '../grpc';
-import { HotRanges } from './hot-ranges';
 import {
   isSerializable,
   toDeletion,
@@ -48,9 +47,12 @@ const ANY_KEY = Uint8Array.of(0);
 
 /** Implements the `KV` service on a member's store. */
 export function kvCalls(member: ServedMember, access: Access): readonly Implementation[] {
-  const hotRanges = new HotRanges(member.store, member.clock);
   const slots = new ReadSlots();
-  const sourceOf = (call: Call<never>, { key, rangeEnd }: Of<typeof RangeRequest>): RangeSource => {
+  const sourceOf = (
+    call: Call<never>,
+    { key, rangeEnd }: Of<typeof RangeRequest>,
+    needsPairs = false,
+  ): RangeSource => {
     const { trace } = call;
     if (trace !== undefined) trace.range = toKeyRange(key, rangeEnd);
     const catchUp = (): Promise<unknown> => {
@@ -58,7 +60,14 @@ export function kvCalls(member: ServedMember, access: Access): readonly Implemen
       // The cheapest linearizable read. `currentRevision` would not fail under a CORRUPT alarm.
       return member.store.get(ANY_KEY);
     };
-    return { store: access.untappedStoreOf(call), catchUp, memory: call.memory, slots, call };
+    return {
+      store: access.untappedStoreOf(call),
+      catchUp,
+      memory: call.memory,
+      slots,
+      call,
+      needsPairs,
+    };
   };
   const run = <T>(
     call: Call<never>,
@@ -77,12 +86,13 @@ export function kvCalls(member: ServedMember, access: Access): readonly Implemen
   return [
     onUnary(KV.range, (request, call) => {
       const operation = toRangeOperation(request);
-      const read = (): Promise<RangeAnswer> =>
-        hotRanges.read(sourceOf(call, request), operation, request.serializable);
-      const found = access.tapOf(call)?.read(operation, read) ?? read();
+      const tap = access.tapOf(call);
+      const source = sourceOf(call, request, tap !== undefined);
+      const read = (): Promise<RangeAnswer> => readRange(source, operation, request.serializable);
+      const found = tap?.read(operation, read) ?? read();
       return found.then(({ revision, keyValues: kvs, more, count, encoded }) => {
         const response = { header: headerOf(member, revision), kvs, more, count };
-        return encoded === undefined ? response : withEncodedPairs(response, encoded.pairs);
+        return encoded === undefined ? response : withEncodedPairs(response, encoded);
       });
     }),
     onServerStream(KV.rangeStream, (request, call) => {

@@ -51,7 +51,6 @@ t.test('long ranges arrive intact while their memory is reused', async (t) => {
   const sizes = [...Array<number>(21).fill(200_000), 0, 70_000, 65_536, 90_000, 1, 30_000];
   const { read, all } = await withPairs(t, sizes);
   const count = all.length;
-  // The third round is served from the cache.
   for (let round = 0; round < 3; round++) {
     const limits = [count, 21, 2, 1];
     const found = await Promise.all(limits.map((limit) => read({ limit })));
@@ -83,16 +82,13 @@ t.test('a long range equals that of a transaction, which is not encoded early', 
     ].map((each) => [each?.kvs.map(summaryOf), each?.more, each?.count]);
     t.same(found, expected, Object.keys(options).join());
   }
-  // The third is served from the cache.
-  for (let round = 0; round < 3; round++) {
-    const body = '{"key":"AA==","range_end":"AA=="}';
-    const response = await fetch(`http://${address}/v3/kv/range`, { method: 'POST', body });
-    const { kvs } = (await response.json()) as { kvs: { key: string; value?: string }[] };
-    const pairs = kvs.map(({ key, value = '' }) =>
-      summaryOf({ key: Buffer.from(key, 'base64'), value: Buffer.from(value, 'base64') }),
-    );
-    t.same(pairs, all, `through the gateway, round ${round}`);
-  }
+  const body = '{"key":"AA==","range_end":"AA=="}';
+  const response = await fetch(`http://${address}/v3/kv/range`, { method: 'POST', body });
+  const { kvs } = (await response.json()) as { kvs: { key: string; value?: string }[] };
+  const pairs = kvs.map(({ key, value = '' }) =>
+    summaryOf({ key: Buffer.from(key, 'base64'), value: Buffer.from(value, 'base64') }),
+  );
+  t.same(pairs, all, 'through the gateway');
 });
 
 t.test('the parts of a list that the store starts again are dropped', async (t) => {
@@ -140,7 +136,7 @@ t.test('a long read is whole although its caller lost access for a moment', asyn
     call: new AbortController(),
   };
   const { encoded } = await readRange(source, READ_ALL, true);
-  t.same(encoded?.pairs.decode().map(summaryOf), all);
+  t.same(encoded?.decode().map(summaryOf), all);
 });
 
 t.test('a long read frees its slot before it ends', async (t) => {

@@ -8,7 +8,7 @@ import { pairBytes, txnAnswerBytes } from '../../answer-size';
 import type { MemoryShare } from '../../client-memory';
 import type { KeyRange, KeyValue, ListResult, Revision, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
-import { pairPicker, type OnPart, type PickedPairs } from '../../mvcc';
+import { pairPicker, type OnPart, type OnRecord, type PickedPairs } from '../../mvcc';
 import { GrpcError, type Call } from '../grpc';
 import type { RangeOperation } from './kv-requests';
 import type { ReadSlots } from './read-slots';
@@ -18,6 +18,8 @@ import type { UserStore } from '../../wire';
 
 /** Clients set no limit, but a replica must bound the memory of one response. */
 const ANSWER_BYTES_MAX = 256 * 1024 * 1024;
+/** Records are counted against the member's memory in steps of this size. */
+const UNCHARGED_BYTES_MAX = 192 * 1024;
 
 type ListOptions = Parameters<UserStore['list']>[1];
 
@@ -27,19 +29,10 @@ export interface RangeAnswer {
   readonly revision: Revision;
   /** Empty if they are `encoded`. */
   readonly keyValues: readonly KeyValue[];
-  readonly encoded?: EncodedRange;
+  readonly encoded?: EncodedPairs;
   readonly more: boolean;
   /** All keys of the range, whatever the limit. */
   readonly count: number;
-}
-
-/** The pairs of a long result. */
-export interface EncodedRange {
-  readonly pairs: EncodedPairs;
-  /** As {@link pairBytes} counts them. */
-  readonly bytes: number;
-  /** The highest `modRevision`. */
-  readonly newestRevision: number;
 }
 
 /** The store to read from, and the memory budget to charge. */
@@ -49,6 +42,8 @@ export interface RangeSource {
   readonly catchUp: () => Promise<unknown>;
   readonly memory: MemoryShare;
   readonly slots: ReadSlots;
+  /** Whether the result of a short range must have its pairs as objects. */
+  readonly needsPairs?: boolean;
   /** The gRPC call, whose signal cancels queued and long reads. */
   readonly call: Pick<Call<never>, 'signal' | 'trace'>;
 }
@@ -87,15 +82,16 @@ async function readList(
 }
 
 async function readEncoded(source: RangeSource, operation: RangeOperation): Promise<RangeAnswer> {
-  let pairs: EncodedPairs | undefined;
-  let newestRevision = 0;
-  const { bytes, ...found } = await listInParts(source, operation, ({ offset, keyValues }) => {
-    if (offset === 0) pairs = new EncodedPairs();
-    pairs?.add(keyValues);
-    for (const { modRevision } of keyValues) newestRevision = Math.max(newestRevision, modRevision);
-  });
-  if (found.offset === undefined || pairs === undefined) return found;
-  return { ...found, encoded: { pairs, bytes, newestRevision } };
+  let encoded = new EncodedPairs();
+  const from = (offset: number): EncodedPairs =>
+    offset === 0 ? (encoded = new EncodedPairs()) : encoded;
+  const found = await listInParts(
+    source,
+    operation,
+    ({ offset, keyValues }) => from(offset).add(keyValues),
+    source.needsPairs === true ? undefined : (record, offset) => from(offset).addRecord(record),
+  );
+  return found.offset === undefined ? found : { ...found, encoded };
 }
 
 /** The store sorts only a few megabytes. A longer result is read again, and sorted here. */
@@ -182,42 +178,56 @@ export async function* readPages(
 }
 
 /**
- * Lists in key order. If the result has an `offset`, all its pairs went to `take`. A read that is
- * retried starts again at offset 0, or has no parts.
+ * Lists in key order. If the result has an `offset`, all its pairs went to `take` or `takeRecord`.
+ * A read that is retried starts again at offset 0, or has no parts.
  */
 async function listInParts(
   source: RangeSource,
   operation: RangeOperation,
   take: OnPart,
-): Promise<RangeAnswer & PickedPairs & { readonly bytes: number }> {
+  takeRecord?: OnRecord,
+): Promise<RangeAnswer & PickedPairs> {
   const { memory, call } = source;
   let bytes = 0;
-  const charge = ({ offset = 0, keyValues }: Omit<PickedPairs, 'more'>): void => {
-    const total = bytesOf(keyValues) + (offset === 0 ? 0 : bytes);
-    if (total > ANSWER_BYTES_MAX) throw tooLarge(total);
-    memory.take(total - bytes, bytes);
-    bytes = total;
+  let chargedBytes = 0;
+  const add = (offset: number, added: number): void => {
+    bytes = added + (offset === 0 ? 0 : bytes);
   };
-  const inParts = (freeSlot: () => void): ListOptions => ({
-    bytesMax: ANSWER_BYTES_MAX + 1,
-    onPart: (part) => {
+  const charge = (): void => {
+    if (bytes > ANSWER_BYTES_MAX) throw tooLarge(bytes);
+    memory.take(bytes - chargedBytes, chargedBytes);
+    chargedBytes = bytes;
+  };
+  const inParts = (freeSlot: () => void): ListOptions => {
+    const goOn = (): void => {
       call.signal.throwIfAborted();
-      charge(part);
-      take(part);
+      charge();
       // The memory limit bounds how many reads get this far, so short lists need not wait for them.
       if (bytes >= STORE_LIMITS.listBytesMax) freeSlot();
-    },
-  });
+    };
+    const onPart: OnPart = (part) => {
+      add(part.offset, bytesOf(part.keyValues));
+      goOn();
+      take(part);
+    };
+    const onRecord: OnRecord = (record, offset) => {
+      add(offset, record.pairBytes);
+      if (bytes - chargedBytes >= UNCHARGED_BYTES_MAX) goOn();
+      takeRecord?.(record, offset);
+    };
+    return { bytesMax: ANSWER_BYTES_MAX + 1, onPart, ...(takeRecord && { onRecord }) };
+  };
   try {
     const found = await list(source, operation, inParts);
     const { offset, keyValues, count = 0 } = found;
-    charge(found);
-    if (offset === undefined) return { ...found, count, bytes };
-    take({ offset, keyValues });
-    return { ...found, keyValues: [], count, bytes };
+    add(offset ?? 0, bytesOf(keyValues));
+    charge();
+    if (offset === undefined) return { ...found, count };
+    if (keyValues.length > 0) take({ offset, keyValues });
+    return { ...found, keyValues: [], count };
   } finally {
     // From here on, the bytes count as part of the response being sent.
-    memory.hold(-bytes);
+    memory.hold(-chargedBytes);
   }
 }
 

@@ -135,8 +135,19 @@ export class HistoryQueue {
   }
 
   nameOf(id: number): RecordName {
-    const bytes = this.#bytesBefore(id + 1) - this.#bytesBefore(id);
-    return { main: this.#number(id, MAIN) as Revision, sub: this.#word(id, SUB), bytes };
+    return { main: this.mainOf(id), sub: this.subOf(id), bytes: this.bytesOf(id) };
+  }
+
+  mainOf(id: number): Revision {
+    return this.#number(id, MAIN) as Revision;
+  }
+
+  subOf(id: number): number {
+    return this.#word(id, SUB);
+  }
+
+  bytesOf(id: number): number {
+    return this.#bytesBefore(id + 1) - this.#bytesBefore(id);
   }
 
   /** The revision that overwrote or deleted a version. */

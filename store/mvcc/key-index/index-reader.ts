@@ -18,6 +18,26 @@ export interface Version extends RecordName {
   readonly pair: KeyValue | undefined;
 }
 
+/** The records of some versions, without an object for each. */
+export class RecordNames {
+  readonly mains: number[] = [];
+  readonly subs: number[] = [];
+  /** The sum of their sizes. */
+  bytes = 0;
+  /** If the index has listed them, the key of the last. */
+  lastKey: Uint8Array = EMPTY_BYTES;
+
+  get length(): number {
+    return this.mains.length;
+  }
+
+  push(main: number, sub: number, bytes: number): void {
+    this.mains.push(main);
+    this.subs.push(sub);
+    this.bytes += bytes;
+  }
+}
+
 /** How many versions to list. The list ends with the one that reaches `bytesMax`. */
 export interface VersionLimits {
   readonly limit?: number;
@@ -50,6 +70,18 @@ export class IndexReader {
     return id === 0 ? undefined : this.#version(page, at, id, key);
   }
 
+  /**
+   * The revision that ended the key's version `main`, or Infinity. 0 unless that is the key's
+   * version at `revision`.
+   */
+  endOf(key: Uint8Array, main: number, revision: number): number {
+    const page = this.list.pageOf(key);
+    const at = page.search(key);
+    const id = at < 0 ? 0 : this.#visible(page, at, revision);
+    if (id === CURRENT) return page.numbers[at * ENTRY_NUMBERS + MAIN] === main ? Infinity : 0;
+    return id !== 0 && this.history.mainOf(id) === main ? this.history.endOf(id) : 0;
+  }
+
   count(range: KeyRange, revision: number): number {
     let count = 0;
     for (const part of this.list.partsOf(range)) count += this.#countPart(part, revision);
@@ -63,21 +95,35 @@ export class IndexReader {
 
   /** The leading versions of a range at a revision, in key order or its reverse. */
   versions(range: KeyRange, revision: number, limits: VersionLimits = {}): Version[] {
-    const { limit = Infinity, bytesMax = Infinity, reverse = false, bounds } = limits;
+    const { limit = Infinity, bytesMax = Infinity } = limits;
     const versions: Version[] = [];
     let bytes = 0;
-    for (const { page, from, to } of this.list.partsOf(range, reverse)) {
-      if (page.live === 0 && page.keySetRevision <= revision) continue;
-      for (let done = 0; done < to - from; done++) {
-        const at = reverse ? to - 1 - done : from + done;
-        const id = this.#visible(page, at, revision);
-        if (id === 0 || (id === CURRENT && bounds && !isEntryWithin(page, at, bounds))) continue;
-        const version = this.#version(page, at, id, page.keyAt(at));
-        bytes += version.bytes;
-        if (versions.push(version) >= limit || bytes >= bytesMax) return versions;
-      }
-    }
+    this.#walk(range, revision, limits, (page, at, id) => {
+      const version = this.#version(page, at, id, page.keyAt(at));
+      bytes += version.bytes;
+      return versions.push(version) < limit && bytes < bytesMax;
+    });
     return versions;
+  }
+
+  /** Like {@link versions}, for a caller that needs only the records. */
+  names(range: KeyRange, revision: number, limits: VersionLimits): RecordNames {
+    const { limit = Infinity, bytesMax = Infinity } = limits;
+    const { history } = this;
+    const names = new RecordNames();
+    const last = { page: undefined as KeyPage | undefined, at: 0 };
+    this.#walk(range, revision, limits, (page, at, id) => {
+      if (id === CURRENT) {
+        const word = at * ENTRY_WORDS;
+        const main = page.numbers[at * ENTRY_NUMBERS + MAIN] as number;
+        names.push(main, page.words[word + SUB] as number, page.words[word + BYTES] as number);
+      } else names.push(history.mainOf(id), history.subOf(id), history.bytesOf(id));
+      last.page = page;
+      last.at = at;
+      return names.length < limit && names.bytes < bytesMax;
+    });
+    if (last.page !== undefined) names.lastKey = last.page.keyAt(last.at);
+    return names;
   }
 
   /**
@@ -123,6 +169,24 @@ export class IndexReader {
       .pagesOf(leaseId)
       .findLast(({ low }) => this.keysOfLease(leaseId, low).next().done !== true);
     return { start, end: keyAfter([...this.keysOfLease(leaseId, last?.low)].at(-1) ?? start) };
+  }
+
+  /** Passes each entry that has a version at `revision` to `take`, until that returns false. */
+  #walk(
+    range: KeyRange,
+    revision: number,
+    { reverse = false, bounds }: VersionLimits,
+    take: (page: KeyPage, at: number, id: number) => boolean,
+  ): void {
+    for (const { page, from, to } of this.list.partsOf(range, reverse)) {
+      if (page.live === 0 && page.keySetRevision <= revision) continue;
+      for (let done = 0; done < to - from; done++) {
+        const at = reverse ? to - 1 - done : from + done;
+        const id = this.#visible(page, at, revision);
+        if (id === 0 || (id === CURRENT && bounds && !isEntryWithin(page, at, bounds))) continue;
+        if (!take(page, at, id)) return;
+      }
+    }
   }
 
   #countPart({ page, from, to }: PagePart, revision: number): number {

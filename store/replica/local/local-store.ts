@@ -10,7 +10,7 @@ import type { History } from '../../../raft/core/history';
 import { encodeHistory } from '../../../raft/transport/codec';
 import type { KvEngine } from '../../engine';
 import { StateStore } from '../../state';
-import { tuningWith } from '../../tuning';
+import { NO_CACHE, tuningWith } from '../../tuning';
 import type { ServedStore } from '../../wire';
 import { Applier } from '../applier';
 import { assembleStore } from '../assemble-store';
@@ -62,7 +62,7 @@ export async function openLocalStore(options: LocalStoreOptions): Promise<LocalS
   const state = await StateStore.open({
     engine,
     clusterId,
-    tuning: tuningWith({ flushBytes: FLUSH_BYTES }),
+    tuning: tuningWith({ ...NO_CACHE, flushBytes: FLUSH_BYTES }),
     onApplied: (outcome) => applier.visible(outcome),
     wantsPrevious: (key): boolean => assembled.wantsPrevious(key),
   });

@@ -4,7 +4,7 @@ import { nullLogger } from '../../../base/ports/logger';
 import { OverlayEngineSet, type KvEngine } from '../../engine';
 import { openCurrentLayout } from '../../legacy';
 import { corrupt, META_KEYS } from '../../mvcc';
-import { tuningWith } from '../../tuning';
+import { tuningWith, type StoreTuning } from '../../tuning';
 import type { Parts } from '../parts';
 import type { MemberRecords } from '../records/member-records';
 import { QUOTA_BYTES, type ReplicaOptions } from '../replica-options';
@@ -40,7 +40,7 @@ export async function openReplicaState(
         clock: options.clock,
         retainsHistory: (config.undeleteKeptMs ?? 0) > 0,
         initialMembers: config.isJoining === true ? [] : config.peers,
-        tuning: tuningWith(config.tuning),
+        tuning: withCacheBudget(config),
         ...(faults !== undefined && { faults }),
         onApplied: (outcome) => opened.parts?.applier.visible(outcome),
         wantsPrevious: (key) => opened.parts?.assembled.wantsPrevious(key) ?? false,
@@ -87,6 +87,12 @@ export async function openReplicaState(
       throw final;
     }
   }
+}
+
+function withCacheBudget({ tuning: given, memory }: StateOptions['config']): StoreTuning {
+  const tuning = tuningWith(given);
+  const bytes = Math.min(tuning.recordCache.bytes, memory?.cacheBytes ?? Infinity);
+  return { ...tuning, recordCache: { ...tuning.recordCache, bytes } };
 }
 
 /** Converts a state of an earlier release first (S60). */

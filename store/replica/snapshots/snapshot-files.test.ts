@@ -50,9 +50,9 @@ async function recordsOf({ state }: SnapshotMember): Promise<string[]> {
   const check = new SnapshotCheck((await source.meta()).header);
   const records: string[] = [];
   for (let piece = await source.next(1e6); piece; piece = await source.next(1e6)) {
-    for (const { key, value } of check.take(piece)) {
+    check.look(piece, ({ key, value }) => {
       if (key[0] !== NAMESPACE.meta) records.push(Buffer.concat([key, value]).toString('hex'));
-    }
+    });
   }
   source.close();
   check.finish();

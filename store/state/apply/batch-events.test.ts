@@ -4,7 +4,7 @@ import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
 import type { CommandBody } from '../../command';
 import { MemoryEngine } from '../../engine';
 import { changeKey } from '../../mvcc';
-import { tuningWith } from '../../tuning';
+import { NO_CACHE, tuningWith } from '../../tuning';
 import type { StateStoreOptions } from '../state-options';
 import { Bench, CONF, LEASE, put, quiet, ReadCounter, remove, TINY, txnOf } from '../test-support';
 import type { BatchResult } from './batch-result';
@@ -93,7 +93,7 @@ t.test('a range delete is unlisted with the other keys of its revision', async (
 });
 
 t.test('a damaged previous value fails no write, and is left to the watches (S7)', async (t) => {
-  const bench = await open();
+  const bench = await open({ tuning: tuningWith(NO_CACHE) });
   bench.engine.corrupt(changeKey(2, 1), new Uint8Array(9));
   const outcome = await bench.apply(putAll('b', 'new'));
   t.same([outcome.changes, unlistedOf(outcome)], [[], [[3, 1, 0, 'b..b\0']]]);

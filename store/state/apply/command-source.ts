@@ -38,8 +38,8 @@ export class CommandSource implements TxnSource {
   get ranges(): TxnSource['ranges'] {
     const state = this.#state;
     const { index } = state;
-    const { records, tuning, budget } = this.#tools;
-    const source = { index, records, tuning, pause: budget.pause };
+    const { records, tuning } = this.#tools;
+    const source = { index, records, tuning };
     return {
       count: (range, revision) =>
         Promise.resolve({ revision, count: index.count(range, revision) }),

@@ -2,13 +2,14 @@
 import type { Alarms } from '../../alarm';
 import type { AuthTable } from '../../auth';
 import type { KeyIndex, LeaseRecord, MemberTable, SessionTable } from '../../mvcc';
-import type { StagedState, StateSource } from '../../mvcc';
+import type { RecordCache, StagedState, StateSource } from '../../mvcc';
 import type { OpenedState } from '../open';
 import { authMemoryGrowth, type SizedTables } from '../table-sizes';
 
 /** The state before a batch. */
 export class CurrentTables implements StateSource, SizedTables {
   readonly index: KeyIndex;
+  readonly cache: RecordCache;
   readonly leases: Map<string, LeaseRecord>;
   members: MemberTable;
   alarms: Alarms;
@@ -19,7 +20,8 @@ export class CurrentTables implements StateSource, SizedTables {
   /** By how much batches have shrunk the records since the state was opened. */
   removedBytes = 0;
 
-  constructor(opened: OpenedState) {
+  constructor(opened: OpenedState, cache: RecordCache) {
+    this.cache = cache;
     this.index = opened.index;
     this.leases = opened.leases;
     this.members = opened.members;

@@ -54,9 +54,10 @@ export function* stageBatch(
 ): Steps<StagedBatch> {
   const records = engine.batch();
   const staged = new StagedState(before, source, encoders, records);
-  const { unwritten } = staged;
+  const { unwritten, cache } = staged;
   const syncRecords = tuning.lookups.applySyncRecords;
-  const reader = new RecordReader({ engine, tuning, clock, syncRecords, unwritten });
+  const { pause } = budget;
+  const reader = new RecordReader({ engine, cache, tuning, clock, syncRecords, unwritten, pause });
   const tools = { records: reader, tuning, budget };
   const results: (CommandResult | undefined)[] = [];
   for (const entry of entries) {

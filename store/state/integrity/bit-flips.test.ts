@@ -309,6 +309,8 @@ t.test('a single member serves beside a zeroed sector, also after a restart', as
     store.checks.scrub(() => Promise.resolve()),
     { code: 'STORE_CORRUPT' },
   );
+  t.equal(await lostKeys(store), 0, 'the cache has them all');
+  store.cache.close();
   t.ok([1, 2, 3, 4].includes(await lostKeys(store)), 'those of the block');
   await t.rejects(store.reclaimer.pass('rewrite'), { code: 'STORE_CORRUPT' });
   await bench.apply(put('unflushed', ''));

@@ -10,7 +10,7 @@ import type { CommandBody } from '../../command';
 import { MemoryEngine, readAll } from '../../engine';
 import { changeBounds, changeKey, describeKey, META_KEYS, NAMESPACE } from '../../mvcc';
 import { TABLE_NAMESPACES } from '../../mvcc';
-import { tuningWith } from '../../tuning';
+import { NO_CACHE, tuningWith } from '../../tuning';
 import { eventsOf, expectSame, exported } from '../apply/test-support';
 import type { StateStore } from '../state-store';
 import { ALL, at, Bench, compact, CONF, LEASE, put, quiet, remove } from '../test-support';
@@ -172,7 +172,7 @@ t.test('a version that awaits removal does not stand in for its lost successor',
 t.test('a command that needs a missing value fails, and one that replaces it works', async (t) => {
   const commands = [put('a', ''), { ...quiet(put('a', '')), ignoreValue: true }];
   for (const command of [...commands, remove('a', 'z'), undefined]) {
-    const bench = await Bench.open();
+    const bench = await Bench.open(undefined, { tuning: tuningWith(NO_CACHE) });
     await bench.apply(putAll('ab', '2'));
     bench.engine.corrupt(changeKey(2, 0), undefined);
     if (command !== undefined) await t.rejects(bench.apply(command), CORRUPT);

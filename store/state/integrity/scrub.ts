@@ -8,7 +8,7 @@ import type { StoreError } from '../../errors';
 import { corrupt, hashPair, type IndexReader } from '../../mvcc';
 import { isVisible } from '../read/change-scan';
 import { ReceivedRecords } from '../snapshot/received-records';
-import { SnapshotStreamParser } from '../snapshot/snapshot-format';
+import { SnapshotStreamParser, type StreamRecord } from '../snapshot/snapshot-format';
 import type { StateExport } from '../snapshot/state-export';
 
 /** Half a millisecond of work between two pauses. */
@@ -26,17 +26,18 @@ export async function scrubState(
   const records = new ReceivedRecords(applied, { location, refuse });
   const parser = new SnapshotStreamParser();
   const keysHash = emptyHash128();
+  const add = (record: StreamRecord): void => {
+    const change = records.add(record);
+    if (change === undefined || !isVisible(index, change, applied.revision)) return;
+    addHash128(keysHash, hashPair(change.lendPair(), change.sub));
+  };
   let bytes = 0;
   try {
     for (;;) {
       const piece = await source.next(PIECE_BYTES);
       if (piece === undefined) break;
-      for (const item of parser.take(piece)) {
-        if (item.kind === 'end') records.end(item.counts);
-        const change = item.kind === 'record' ? records.add(item.key, item.value) : undefined;
-        if (change?.kind !== 'put' || !isVisible(index, change, applied.revision)) continue;
-        addHash128(keysHash, hashPair(change.keyValue, change.sub));
-      }
+      parser.take(piece, add);
+      if (parser.counts !== undefined) records.end(parser.counts);
       bytes += piece.length;
       await pause(piece.length);
     }

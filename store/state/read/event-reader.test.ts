@@ -74,7 +74,8 @@ t.test('a part ends at a number of changes or bytes, within a range delete too',
   const eventSlice = { eventsMax: 3, bytesMax: 200 };
   const small = await open([putAll('abcde'), remove('a', 'z')], { batchLimits, eventSlice });
   t.equal(await small.parts(2, 'event'), 'ab|cd|e');
-  t.equal(await small.parts(3, 'event'), 'ab|cd|e', 'a deleted key holds its old record');
+  t.equal(await small.parts(3, 'event'), 'abc|de', 'a deleted key is a copy');
+  t.equal(await small.parts(3, 'previous'), 'AB|CD|E');
   t.equal(await small.parts(3, 'nothing'), '|');
 });
 

@@ -4,9 +4,10 @@
  */
 import { mark } from '../../../base/mark';
 import type { HistoryHash, KeyValue, Revision, WatchEvent } from '../../kv';
-import { checkReadRevision, compactedError, tombstone, type RecordName } from '../../mvcc';
+import { checkReadRevision, compactedError, tombstone } from '../../mvcc';
+import type { ChangeCursor, RecordName } from '../../mvcc';
 import type { PartRequest, RevisionEvents, RevisionPart } from '../../watch';
-import { scanChanges, scanRecords, type ScannedChange, type ScanSource } from './change-scan';
+import { finishScan, scanChanges, type ScanSource } from './change-scan';
 import { hashHistory } from './history-hash';
 import type { ReadView, ViewSource } from './read-view';
 
@@ -32,7 +33,6 @@ export interface EventLimits {
 interface Needed {
   readonly event: Omit<WatchEvent, 'previous'> & { previous: KeyValue | undefined };
   readonly replaced: RecordName | undefined;
-  readonly bytes: number;
 }
 
 const NEEDS_ALL = { needs: () => 'previous' as const };
@@ -77,20 +77,17 @@ export class EventReader {
       mark('events read in parts');
       const { eventSlice, batchLimits } = view.tuning;
       const endSub = fromSub + Math.min(eventSlice.eventsMax, batchLimits.keysMax);
-      const span = { main: revision, sub: fromSub, through: revision };
+      const span = { main: revision, sub: fromSub, through: revision, isByKey: true };
       const needed: Needed[] = [];
       let bytes = 0;
-      for await (const chunk of scanChanges(this.#source, span)) {
-        for (const scanned of chunk) {
-          const each = this.#neededOf(scanned, needs);
-          if (each !== undefined) needed.push(each);
-          bytes += each?.bytes ?? 0;
-          const nextSub = scanned.change.sub + 1;
-          if (scanned.change.isLast || (bytes < eventSlice.bytesMax && nextSub < endSub)) continue;
-          return { events: await this.#complete(needed), nextSub };
-        }
-      }
-      return { events: await this.#complete(needed), nextSub: undefined };
+      let nextSub: number | undefined;
+      const take = (record: ChangeCursor): boolean => {
+        nextSub = record.isLast ? undefined : record.sub + 1;
+        bytes += this.#addNeeded(record, needs, needed);
+        return nextSub === undefined || (bytes < eventSlice.bytesMax && nextSub < endSub);
+      };
+      await finishScan(scanChanges(this.#source, span, take));
+      return { events: await this.#complete(needed), nextSub };
     });
   }
 
@@ -116,50 +113,42 @@ export class EventReader {
     const main = Math.max(from, baseRevision + 1);
     const needed: Needed[] = [];
     /** What the complete revisions have. */
-    let whole = { through: main - 1, events: 0, bytes: 0 };
+    const whole = { through: main - 1, events: 0, bytes: 0, isAll: true };
     let count = 0;
     let bytes = 0;
     let scannedBytes = 0;
-    const before = (): { through: number | undefined; needed: Needed[] } => ({
-      through: whole.through < from ? undefined : whole.through,
-      needed: needed.slice(0, whole.events),
-    });
-    for await (const chunk of scanRecords(this.#source, { main, sub: 0, through: revision })) {
-      if ('kind' in chunk) return before();
-      for (const scanned of chunk) {
-        const each = this.#neededOf(scanned, needs);
-        if (each !== undefined) needed.push(each);
-        count += 1;
-        bytes += each?.bytes ?? 0;
-        scannedBytes += scanned.record?.value.length ?? 0;
-        const { sub, isLast } = scanned.change;
-        if (sub >= batchLimits.keysMax || bytes - whole.bytes > batchLimits.bytesMax) {
-          return before();
-        }
-        if (!isLast) continue;
-        whole = { through: scanned.change.main, events: needed.length, bytes };
-        const isFull = bytes >= bytesMax || count >= eventsMax || scannedBytes >= eventScanBytes;
-        if (isFull) return before();
+    const fits = (record: ChangeCursor): boolean => {
+      if (record.kind === 'deleteRange') return false;
+      count += 1;
+      bytes += this.#addNeeded(record, needs, needed);
+      scannedBytes += record.recordBytes;
+      if (record.sub >= batchLimits.keysMax || bytes - whole.bytes > batchLimits.bytesMax) {
+        return false;
       }
-    }
-    return { through: Math.max(revision, from - 1), needed };
+      if (!record.isLast) return true;
+      whole.through = record.main;
+      whole.events = needed.length;
+      whole.bytes = bytes;
+      return bytes < bytesMax && count < eventsMax && scannedBytes < eventScanBytes;
+    };
+    const span = { main, sub: 0, through: revision };
+    await finishScan(scanChanges(this.#source, span, (record) => (whole.isAll = fits(record))));
+    if (whole.isAll) return { through: Math.max(revision, from - 1), needed };
+    needed.length = whole.events;
+    return { through: whole.through < from ? undefined : whole.through, needed };
   }
 
-  #neededOf({ change, previous }: ScannedChange, needs: PartRequest['needs']): Needed | undefined {
-    const { kind, main, sub } = change;
-    const keyValue = kind === 'put' ? change.keyValue : tombstone(change.key, main);
-    const need = needs(kind, keyValue.key);
-    if (need === 'nothing') return undefined;
-    const bytes = keyValue.key.length + keyValue.value.length;
-    if (previous !== undefined) {
-      // The key is a view on the previous record, and keeps it in memory even if it is not wanted.
-      const event = { kind, keyValue, previous: need === 'previous' ? previous : undefined };
-      return { event, replaced: undefined, bytes: bytes + previous.value.length };
-    }
+  /** Adds the event of a put or a delete if it is needed, and returns its size. */
+  #addNeeded(record: ChangeCursor, needs: PartRequest['needs'], needed: Needed[]): number {
+    const kind = record.kind === 'put' ? 'put' : 'delete';
+    const need = needs(kind, record.lendKey());
+    if (need === 'nothing') return 0;
+    const { main, sub } = record;
+    const keyValue = kind === 'put' ? record.pair() : tombstone(record.pair().key, main);
     const hasPrevious = need === 'previous' && keyValue.version !== 1;
     const replaced = hasPrevious ? this.#source.index.history.endedBy(main, sub) : undefined;
-    const event = { kind, keyValue, previous: undefined };
-    return { event, replaced, bytes: bytes + (replaced?.bytes ?? 0) };
+    needed.push({ event: { kind, keyValue, previous: undefined }, replaced });
+    return keyValue.key.length + keyValue.value.length + (replaced?.bytes ?? 0);
   }
 
   /** Versions that ended at or above the compact revision are kept (S31). */

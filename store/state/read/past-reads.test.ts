@@ -7,7 +7,7 @@ import t from 'tap';
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
 import { isLongRun } from '../../../base/test-support/run-size';
 import type { CommandBody } from '../../command';
-import { tuningWith } from '../../tuning';
+import { NO_CACHE, tuningWith } from '../../tuning';
 import { StateStore } from '../state-store';
 import { ALL, at, Bench, CLUSTER, put, remove, times, txnOf } from '../test-support';
 import { ByteCounter, TripCounter } from './test-support';
@@ -18,7 +18,7 @@ const NUMBERED = { start: utf8('0'), end: utf8('1') };
 
 async function open(engine: TripCounter): Promise<Bench<TripCounter>> {
   const batchLimits = { keysMax: 400, bytesMax: 1e7 };
-  const tuning = tuningWith({ batchLimits });
+  const tuning = tuningWith({ ...NO_CACHE, batchLimits });
   return new Bench(engine, await StateStore.open({ engine, clusterId: CLUSTER, tuning }));
 }
 

@@ -8,7 +8,7 @@ import { SeededRandom } from '../../../base/ports/random';
 import type { CommandBody } from '../../command';
 import type { KeyValue } from '../../kv';
 import { changeKey, pairPicker } from '../../mvcc';
-import { DEFAULT_TUNING, tuningWith, type StoreTuning } from '../../tuning';
+import { tuningWith, type StoreTuning } from '../../tuning';
 import {
   ALL,
   at,
@@ -91,7 +91,7 @@ t.test('a selected pair alone has its value read, unless values decide', async (
 t.test('a walk that stops early has read little, and a long one few chunks', async (t) => {
   const { engine, store, costOf } = await counted([putAll(1_500)]);
   const walk = (pairs: number) => store.ranges.walk(ALL, at(0), () => --pairs > 0);
-  t.equal(await costOf(() => walk(1)), DEFAULT_TUNING.lookups.syncRecords);
+  t.equal(await costOf(() => walk(1)), 1);
   const chunks = t.capture(engine, 'getMany', engine.getMany.bind(engine));
   t.equal(await walk(Infinity), true);
   const lengths = chunks.args().map(([keys]) => (keys as unknown[]).length);
@@ -104,8 +104,8 @@ t.test('a list does not read ahead beyond its limit of bytes', async (t) => {
 });
 
 t.test('a long walk without values lets the event loop turn', async (t) => {
-  const { store } = await counted([putAll(KEYS)], TINY);
-  const pauses = t.capture(store.ranges, 'pause', () => Promise.resolve());
+  const { engine, store } = await counted([putAll(KEYS)], TINY);
+  const pauses = t.capture(engine, 'getMany', engine.getMany.bind(engine));
   await store.ranges.list(ALL, { keysOnly: true });
   t.equal(pauses().length, 3, 'once for each full chunk');
 });

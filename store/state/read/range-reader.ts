@@ -3,15 +3,14 @@
  * concurrently with writes.
  */
 import { runSteps } from '../../../base/async/steps';
-import type { KvEngine } from '../../engine';
 import type { CountResult, GetResult, KeyRange, KeyValue, ListResult } from '../../kv';
 import type { Revision, Selection } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import type { Traced } from '../../load/request-trace';
-import { candidatesOf, checkReadRevision, META_KEYS, pairPicker, picksByValue } from '../../mvcc';
+import { candidatesOf, checkReadRevision, pairPicker, picksByValue } from '../../mvcc';
 import type { Candidates, IndexReader, WantedPairs } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
-import { walkRange, type Take, type WalkSource } from './range-walk';
+import { walkRange, walkRecords, type Take, type WalkSource } from './range-walk';
 import type { ReadView, ViewSource } from './read-view';
 import type { RecordReader } from './record-reader';
 
@@ -26,7 +25,6 @@ export interface RangeRead extends WantedPairs, Traced {
 
 /** The parts of a state that it reads. */
 export interface RangeReaderOptions {
-  readonly engine: KvEngine;
   readonly views: ViewSource;
   readonly index: IndexReader;
   readonly records: RecordReader;
@@ -39,16 +37,14 @@ const LATEST = 0 as Revision;
 export class RangeReader {
   /** How much a caller handles between two calls of {@link pause}. */
   readonly turnBytes: number;
-  readonly #engine: KvEngine;
   readonly #views: ViewSource;
   readonly #source: WalkSource;
   #lastLargeRead: Promise<unknown> = Promise.resolve();
 
-  constructor({ engine, views, index, records, tuning }: RangeReaderOptions) {
+  constructor({ views, index, records, tuning }: RangeReaderOptions) {
     this.turnBytes = tuning.turnBytes;
-    this.#engine = engine;
     this.#views = views;
-    this.#source = { index, records, tuning, pause: () => this.pause() };
+    this.#source = { index, records, tuning };
   }
 
   /** Runs reads with very large results one at a time, which bounds their memory. */
@@ -60,7 +56,7 @@ export class RangeReader {
 
   /** Gives the event loop a turn, by a trip to the engine's threads. */
   async pause(): Promise<void> {
-    await this.#views.use(() => this.#engine.getMany([META_KEYS.schema]));
+    await this.#views.use(() => this.#source.records.pause());
   }
 
   /** One key. With `keysOnly`, the value may be left out. */
@@ -97,10 +93,9 @@ export class RangeReader {
         expectedBytes: takesFirst && !keysOnly ? bytesMax : undefined,
       };
       let count = 0;
-      const isWhole = await walkRange(this.#source, walk, (keyValue) => {
-        count += 1;
-        return picker.take(keyValue);
-      });
+      const isWhole = await (walk.keysOnly
+        ? walkRange(this.#source, walk, (pair) => ++count > 0 && picker.take(pair))
+        : walkRecords(this.#source, walk, (record) => ++count > 0 && picker.takeRecord(record)));
       if (read.trace !== undefined) read.trace.keysScanned += count;
       const sawAll = isWhole && walk.candidates === undefined;
       if (read.withCount === true && !sawAll) count = this.#source.index.count(range, revision);

@@ -1,17 +1,16 @@
 /** The pairs of a range at any revision: the index names their records, a chunk at a time. */
+import { runSteps } from '../../../base/async/steps';
 import { EMPTY_BYTES, keyAfter } from '../../../base/encoding/bytes';
 import type { KeyRange, KeyValue, Revision } from '../../kv';
-import type { Candidates, IndexReader, Version } from '../../mvcc';
+import type { Candidates, IndexReader, RecordNames, Version } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
-import type { RecordReader } from './record-reader';
+import type { Fetched, RecordReader, TakeRecord } from './record-reader';
 
 /** What a walk reads from. Removal must leave the walk's revision alone. */
 export interface WalkSource {
   readonly index: IndexReader;
   readonly records: RecordReader;
   readonly tuning: StoreTuning;
-  /** Gives the event loop a turn. */
-  readonly pause: () => Promise<void>;
 }
 
 /** What to walk over. */
@@ -31,6 +30,11 @@ export interface Walk {
 /** Takes a pair. False stops the walk. */
 export type Take = (keyValue: KeyValue) => boolean;
 
+type Chunk = Pick<RecordNames, 'length' | 'bytes' | 'lastKey'>;
+type VersionChunk = Chunk & { readonly versions: readonly Version[] };
+/** Lists the leading versions of a range. */
+type List<Listed> = (...asked: Parameters<IndexReader['names']>) => Listed;
+
 /** By how much each chunk is longer than the one before, while the caller's needs are unknown. */
 const GROWTH = 8;
 /** Searching the index for candidates takes as long for this many keys as reading one record. */
@@ -38,34 +42,68 @@ const SCANNED_PER_RECORD = 64;
 
 /** Passes each pair to `take`. Returns false if `take` stopped the walk. */
 export async function walkRange(source: WalkSource, walk: Walk, take: Take): Promise<boolean> {
-  const scannedKeys = walk.candidates ? source.index.count(walk.range, walk.revision) : 0;
-  if (scannedKeys > SCANNED_PER_RECORD * source.tuning.rangeChunk.records) await source.pause();
-  const chunks = chunksOf(source, walk);
+  if (walk.keysOnly !== true) return walkRecords(source, walk, (record) => take(record.pair()));
+  if (isLongSearch(source, walk)) await source.records.pause();
+  const list: List<VersionChunk> = (...asked) => {
+    const versions = source.index.versions(...asked);
+    const bytes = versions.reduce((sum, each) => sum + each.bytes, 0);
+    return {
+      versions,
+      length: versions.length,
+      bytes,
+      lastKey: versions.at(-1)?.key ?? EMPTY_BYTES,
+    };
+  };
+  for (const { versions } of chunksOf(source, walk, list)) {
+    for (const pair of await keysOf(source, versions)) if (!take(pair)) return false;
+  }
+  return true;
+}
+
+/** Like {@link walkRange} with values, but makes no object for a pair that the cache has. */
+export async function walkRecords(
+  source: WalkSource,
+  walk: Walk,
+  take: TakeRecord,
+): Promise<boolean> {
+  const { index, records } = source;
+  if (isLongSearch(source, walk)) await records.pause();
+  const chunks = chunksOf(source, walk, (...asked) => index.names(...asked));
   const { expectedPairs = Infinity, expectedBytes = 0 } = walk;
   let pairs = 0;
   let bytes = 0;
-  let ahead: Promise<readonly KeyValue[] | undefined> | undefined;
-  const readNext = (): Promise<readonly KeyValue[] | undefined> => {
-    const { value: versions } = chunks.next();
-    if (versions === undefined) return Promise.resolve(undefined);
-    pairs += versions.length;
-    bytes += bytesOf(versions);
-    return pairsOf(source, versions, walk.keysOnly === true);
-  };
+  let ahead: Promise<Fetched> | undefined;
   try {
-    for (let reading = readNext(); ; reading = ahead ?? readNext()) {
-      const chunk = await reading;
-      if (chunk === undefined) return true;
+    for (let names = chunks.next().value; names !== undefined;) {
+      pairs += names.length;
+      bytes += names.bytes;
+      const fetched = ahead && (await ahead);
       // The engine's threads read on meanwhile, if the caller is known to want more.
-      ahead = pairs < expectedPairs && bytes < expectedBytes ? readNext() : undefined;
-      for (const pair of chunk) if (!take(pair)) return false;
+      const next = pairs < expectedPairs && bytes < expectedBytes ? chunks.next().value : undefined;
+      ahead = next && records.lacksFirst(next) ? records.fetch(next) : undefined;
+      ahead?.catch(() => undefined);
+      if (!(await runSteps(records.visit(names, take, fetched)))) return false;
+      names = next ?? chunks.next().value;
     }
+    return true;
   } finally {
     if (ahead !== undefined) await ahead.catch(() => undefined);
   }
 }
 
-function* chunksOf({ index, tuning }: WalkSource, walk: Walk): Generator<Version[], undefined> {
+function isLongSearch(
+  { index, tuning }: WalkSource,
+  { candidates, range, revision }: Walk,
+): boolean {
+  const keysMax = SCANNED_PER_RECORD * tuning.rangeChunk.records;
+  return candidates !== undefined && index.count(range, revision) > keysMax;
+}
+
+function* chunksOf<Listed extends Chunk>(
+  { index, tuning }: WalkSource,
+  walk: Walk,
+  list: List<Listed>,
+): Generator<Listed, undefined> {
   const { revision, reverse = false, keysOnly = false, expectedPairs, expectedBytes } = walk;
   const { records, bytes } = tuning.rangeChunk;
   const isStreamed = !keysOnly && (expectedPairs ?? Infinity) > records;
@@ -78,27 +116,20 @@ function* chunksOf({ index, tuning }: WalkSource, walk: Walk): Generator<Version
   let limit = expectedPairs ?? (expectedBytes === undefined ? tuning.lookups.syncRecords : records);
   for (; ; limit *= GROWTH) {
     limit = Math.min(limit, limitMax);
-    const versions = index.versions(range, revision, { limit, bytesMax, reverse, bounds });
-    const last = versions.at(-1);
-    if (last === undefined) return;
-    yield versions;
-    // Otherwise the rest of the range would be searched twice for a match.
-    if (bounds && versions.length < limit && bytesOf(versions) < bytesMax) return;
-    range = reverse ? { ...range, end: last.key } : { ...range, start: keyAfter(last.key) };
+    const chunk = list(range, revision, { limit, bytesMax, reverse, bounds });
+    if (chunk.length === 0) return;
+    yield chunk;
+    if (chunk.length < limit && chunk.bytes < bytesMax) return;
+    const { lastKey } = chunk;
+    range = reverse ? { ...range, end: lastKey } : { ...range, start: keyAfter(lastKey) };
   }
 }
 
-function bytesOf(versions: readonly Version[]): number {
-  return versions.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-async function pairsOf(
-  { records, tuning, pause }: WalkSource,
+async function keysOf(
+  { records, tuning }: WalkSource,
   versions: readonly Version[],
-  keysOnly: boolean,
 ): Promise<readonly KeyValue[]> {
-  if (!keysOnly) return records.read(versions);
-  if (versions.length === tuning.rangeChunk.records) await pause();
+  if (versions.length === tuning.rangeChunk.records) await records.pause();
   const pairs: KeyValue[] = [];
   for (let at = 0; at < versions.length;) {
     const { pair } = versions[at] as Version;

@@ -5,6 +5,7 @@ import { compactedError, futureError } from '../../mvcc';
 import type { RetainedEventsPage, RetainedEventsRequest } from '../../retained';
 import type { RetainedListRequest } from '../../retained';
 import type { PartRequest } from '../../watch';
+import type { ScanSource } from '../read/change-scan';
 import { EventReader } from '../read/event-reader';
 import { RangeReader, type RangeReaderOptions } from '../read/range-reader';
 import { eventsRevisionOf, useView } from '../read/read-view';
@@ -12,7 +13,7 @@ import type { ReadView, ViewSource, VisibleState } from '../read/read-view';
 import type { Retainer } from './retainer';
 
 /** The parts of a state that it reads. */
-export interface RetainedReaderOptions extends RangeReaderOptions {
+export interface RetainedReaderOptions extends RangeReaderOptions, ScanSource {
   readonly retainer: Pick<Retainer, 'readableSince' | 'wholeRevision'>;
 }
 

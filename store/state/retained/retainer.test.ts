@@ -49,9 +49,9 @@ async function backupOf(store: StateStore): Promise<string[]> {
   const check = new SnapshotCheck((await source.meta()).header);
   const records: string[] = [];
   for (let piece; (piece = await source.next(500));) {
-    for (const { key, value } of check.take(piece)) {
+    check.look(piece, ({ key, value }) => {
       if (key[0] !== 0) records.push(Buffer.from(concatBytes(key, value)).toString('hex'));
-    }
+    });
   }
   source.close();
   check.finish();

@@ -5,11 +5,11 @@
 import { compareBytes, EMPTY_BYTES, equalBytes } from '../../../base/encoding/bytes';
 import type { Hash128 } from '../../../base/encoding/hash128';
 import type { StoreError } from '../../errors';
-import { ChangeSequence, checkedBody, cutOf, decodeChange, decodeMetaCounter } from '../../mvcc';
+import { ChangeCursor, ChangeSequence, checkedBody, cutOf, decodeMetaCounter } from '../../mvcc';
 import { FIRST_REVISION, META_KEYS, NAMESPACE, snapshotMetaKeys } from '../../mvcc';
 import { TABLE_NAMESPACES, TableSums } from '../../mvcc';
-import type { AppliedRecord, HistoryStart, StoredChange } from '../../mvcc';
-import { snapshotDamage, type RecordCounts } from './snapshot-format';
+import type { AppliedRecord, HistoryStart } from '../../mvcc';
+import { snapshotDamage, type RecordCounts, type StreamRecord } from './snapshot-format';
 
 /** The source of the records, for error messages. */
 export interface RecordsOrigin {
@@ -18,6 +18,7 @@ export interface RecordsOrigin {
   readonly refuse: (what: string) => StoreError;
 }
 
+const OUT_OF_ORDER = 'records are not in key order';
 const SNAPSHOT: RecordsOrigin = { location: 'a snapshot', refuse: snapshotDamage };
 
 /** Checks the records of a stream in order, and throws `STORE_CORRUPT` on any mismatch. */
@@ -31,6 +32,8 @@ export class ReceivedRecords {
   readonly #origin: RecordsOrigin;
   readonly #counts = new Map<number, number>();
   readonly #sums = new TableSums();
+  readonly #change = new ChangeCursor();
+  #changeCount = 0;
   #sequence: ChangeSequence | undefined;
   #lastKey = EMPTY_BYTES;
 
@@ -40,18 +43,14 @@ export class ReceivedRecords {
   }
 
   /** Returns the change that the record holds, if any. The bytes must not change afterwards. */
-  add(key: Uint8Array, value: Uint8Array): StoredChange | undefined {
+  add(record: StreamRecord): ChangeCursor | undefined {
+    if (record.namespace === NAMESPACE.change) return this.#addChange(record);
     const { location, refuse } = this.#origin;
-    const namespace = key[0] as number;
-    if (compareBytes(this.#lastKey, key) >= 0) throw refuse('records are not in key order');
+    const { namespace, key, value } = record;
+    const isInOrder = this.#changeCount === 0 || namespace > NAMESPACE.change;
+    if (!isInOrder || compareBytes(this.#lastKey, key) >= 0) throw refuse(OUT_OF_ORDER);
     this.#lastKey = key;
     this.#counts.set(namespace, (this.#counts.get(namespace) ?? 0) + 1);
-    if (namespace === NAMESPACE.change) {
-      const change = decodeChange(location, key, value);
-      if (change.kind === 'deleteRange') throw refuse('unexpected range delete');
-      if (change.main > cutOf(this.start)) this.#changes().add(change);
-      return change;
-    }
     checkedBody(location, key, value);
     if (TABLE_NAMESPACES.includes(namespace)) this.#sums.put(key, value);
     else if (snapshotMetaKeys().some((each) => equalBytes(each, key))) this.#addMeta(key, value);
@@ -61,6 +60,7 @@ export class ReceivedRecords {
 
   /** Runs the checks of the end marker. `counts` is what the source reports having sent. */
   end(counts: RecordCounts): void {
+    this.#counts.set(NAMESPACE.change, this.#changeCount);
     for (const namespace of new Set([...counts.keys(), ...this.#counts.keys()])) {
       const found = this.#counts.get(namespace) ?? 0;
       const expected = counts.get(namespace) ?? 0;
@@ -76,6 +76,18 @@ export class ReceivedRecords {
   checkSums(keysHash: Hash128 | undefined): void {
     const mismatch = this.#sums.mismatch(this.#applied, keysHash);
     if (mismatch !== undefined) throw this.#origin.refuse(mismatch);
+  }
+
+  #addChange({ bytes, keyAt, keyEnd, valueAt, valueEnd }: StreamRecord): ChangeCursor {
+    const { location, refuse } = this.#origin;
+    const change = this.#change;
+    const { main: lastMain, sub: lastSub } = change;
+    const { main, sub } = change.checkAt(location, bytes, keyAt, keyEnd, bytes, valueAt, valueEnd);
+    if (change.kind === 'deleteRange') throw refuse('unexpected range delete');
+    if (main < lastMain || (main === lastMain && sub <= lastSub)) throw refuse(OUT_OF_ORDER);
+    this.#changeCount += 1;
+    if (main > cutOf(this.start)) this.#changes().add(change);
+    return change;
   }
 
   #addMeta(key: Uint8Array, value: Uint8Array): void {

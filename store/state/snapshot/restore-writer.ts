@@ -85,12 +85,16 @@ export class RestoreWriter {
     this.#writer = new BulkWriter(options.engine, options.tuning);
   }
 
-  /** Adds a change, lease, user or role. True if {@link startWrite} is due. */
-  put({ key, value }: EngineEntry): boolean {
+  /** Whether {@link startWrite} is due. */
+  get isDue(): boolean {
+    return this.#writer.isDue;
+  }
+
+  /** Adds a change, lease, user or role. */
+  put({ key, value }: EngineEntry): void {
     if (key[0] === NAMESPACE.change) this.#writer.put(key, value);
     else if (key[0] === NAMESPACE.lease) this.#putLease(key, value);
     else this.#summed.put(key, value);
-    return this.#writer.isDue;
   }
 
   /** Waits only for the batch before. */

@@ -4,9 +4,8 @@
  */
 import { assert } from '../../../base/assert';
 import { equalBytes } from '../../../base/encoding/bytes';
-import type { EngineEntry } from '../../engine';
 import { KeyIndex, META_KEYS, NAMESPACE, Replay, SCHEMA_VERSION } from '../../mvcc';
-import type { HistoryStart, StoredChange } from '../../mvcc';
+import type { ChangeCursor, HistoryStart } from '../../mvcc';
 import type { StoreTuning } from '../../tuning';
 import { ReceivedRecords } from './received-records';
 import {
@@ -15,6 +14,7 @@ import {
   snapshotDamage,
   SnapshotStreamParser,
   type SnapshotHeader,
+  type StreamRecord,
 } from './snapshot-format';
 
 /** How much a check does. */
@@ -24,11 +24,8 @@ export interface SnapshotCheckOptions {
   readonly tuning?: StoreTuning | undefined;
 }
 
-/** A record of a snapshot, as views on its piece. */
-export interface CheckedRecord extends EngineEntry {
-  /** What a record of the namespace `change` holds. */
-  readonly change: StoredChange | undefined;
-}
+/** Takes a verified record, and is done with both arguments when it returns. */
+export type OnChecked = (record: StreamRecord, change: ChangeCursor | undefined) => void;
 
 /** Checks one snapshot of today's layout, once. */
 export class SnapshotCheck {
@@ -63,42 +60,37 @@ export class SnapshotCheck {
     return this.#records.start;
   }
 
-  /** Yields the records that this piece completes. Pieces may be split anywhere. */
-  *take(piece: Uint8Array): Generator<CheckedRecord> {
+  /** Checks the records that this piece completes. Pieces may be split anywhere. */
+  look(piece: Uint8Array, onRecord?: OnChecked): void {
     assert(this.header.schema >= SCHEMA_VERSION, 'an old snapshot is upgraded first');
     try {
-      for (const item of this.#parser.take(piece)) {
-        if (item.kind === 'end') this.#records.end(item.counts);
-        else yield this.#add(item);
-      }
+      this.#parser.take(piece, (record) => {
+        const change = this.#add(record);
+        onRecord?.(record, change);
+      });
     } catch (error) {
       throw asSnapshotDamage(error);
     }
-  }
-
-  /** Checks the next piece, and discards its records. */
-  look(piece: Uint8Array): void {
-    const records = this.take(piece);
-    while (records.next().done !== true) continue;
+    if (this.#parser.counts !== undefined) this.#records.end(this.#parser.counts);
   }
 
   /** Runs the final checks after the last piece. */
   finish(): void {
-    if (!this.#parser.isAtEnd) throw snapshotDamage('unexpected end of data');
+    if (this.#parser.counts === undefined) throw snapshotDamage('unexpected end of data');
     if (!this.#isPositionRight) {
       throw snapshotDamage('the applied position does not match the header');
     }
     this.#records.checkSums(this.index?.hash);
   }
 
-  #add({ key, value }: EngineEntry): CheckedRecord {
-    const change = this.#records.add(key, value);
+  #add(record: StreamRecord): ChangeCursor | undefined {
+    const change = this.#records.add(record);
     if (change !== undefined && this.index !== undefined) {
       this.#replay ??= new Replay({ ...this.start, location: 'a snapshot' }, this.index);
-      this.#replay.add(change, key.length + value.length);
-    } else if (key[0] === NAMESPACE.meta && equalBytes(key, META_KEYS.applied)) {
-      this.#isPositionRight = equalBytes(value, this.header.appliedValue);
+      this.#replay.add(change.lend(), change.recordBytes);
+    } else if (record.namespace === NAMESPACE.meta && equalBytes(record.key, META_KEYS.applied)) {
+      this.#isPositionRight = equalBytes(record.value, this.header.appliedValue);
     }
-    return { key, value, change };
+    return change;
   }
 }

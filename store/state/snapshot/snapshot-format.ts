@@ -16,8 +16,7 @@
  *
  *   varint 2 · varint schema · id clusterId · varint length of the stream · `meta.applied`
  */
-import { assert } from '../../../base/assert';
-import { copyBytes } from '../../../base/encoding/bytes';
+import { copyBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
 import { varintLength, VarintReader, writeVarint } from '../../../base/encoding/varint';
 import type { EngineEntry } from '../../engine';
 import { isStoreError, storeError, type StoreError } from '../../errors';
@@ -35,9 +34,9 @@ export const VALUE_BYTES_MAX: number = HIGHEST_LIMITS.requestBytesMax + 512 * 10
 /** The name of a user or role is a record's key, and is limited only by its request. */
 const KEY_BYTES_MAX = VALUE_BYTES_MAX;
 
-/** The largest value that a snapshot carries under `key`. Users and roles grow with each grant. */
-export function valueBytesMaxOf(key: Uint8Array): number {
-  return key[0] === NAMESPACE.user || key[0] === NAMESPACE.role ? Infinity : VALUE_BYTES_MAX;
+/** The largest value of a namespace in a snapshot. Users and roles grow with each grant. */
+function valueBytesMaxOf(namespace: number): number {
+  return namespace === NAMESPACE.user || namespace === NAMESPACE.role ? Infinity : VALUE_BYTES_MAX;
 }
 
 /** The metadata that precedes the first piece. */
@@ -59,11 +58,6 @@ export interface FilesHeader extends SnapshotHeader {
 
 /** How many records of each namespace a stream has. */
 export type RecordCounts = ReadonlyMap<number, number>;
-
-/** A record of a snapshot stream, or its end marker. */
-export type StreamItem =
-  | { readonly kind: 'record'; readonly key: Uint8Array; readonly value: Uint8Array }
-  | { readonly kind: 'end'; readonly counts: RecordCounts };
 
 /** Writes a header. */
 export function encodeSnapshotHeader(header: Omit<SnapshotHeader, 'applied'>): Uint8Array {
@@ -115,41 +109,8 @@ export function encodedBytes({ key, value }: EngineEntry): number {
 }
 
 /** The size of a key or value of this length in a stream. */
-export function framedBytes(length: number): number {
+function framedBytes(length: number): number {
   return varintLength(length) + length;
-}
-
-/** A piece of a stream, whose values are written in place. */
-export class PieceWriter {
-  readonly #bytes: Uint8Array;
-  #at = 0;
-
-  /** `length` is that of all records in the stream. */
-  constructor(length: number) {
-    this.#bytes = new Uint8Array(length);
-  }
-
-  /** Appends a record, and returns the place of its value, which the caller fills. */
-  add(key: Uint8Array, valueBytes: number): Uint8Array {
-    const bytes = this.#bytes;
-    const keyAt = writeVarint(bytes, this.#at, key.length);
-    bytes.set(key, keyAt);
-    const valueAt = writeVarint(bytes, keyAt + key.length, valueBytes);
-    this.#at = valueAt + valueBytes;
-    return bytes.subarray(valueAt, this.#at);
-  }
-
-  finish(): Uint8Array {
-    assert(this.#at === this.#bytes.length, 'the records fill their piece');
-    return this.#bytes;
-  }
-}
-
-/** The records as one byte string. */
-export function encodeRecords(records: readonly EngineEntry[]): Uint8Array {
-  const piece = new PieceWriter(records.reduce((sum, record) => sum + encodedBytes(record), 0));
-  for (const { key, value } of records) piece.add(key, value.length).set(value);
-  return piece.finish();
 }
 
 /** Encodes the end marker with the record counts. */
@@ -169,12 +130,35 @@ export function encodeEnd(counts: RecordCounts): Uint8Array {
   return Uint8Array.from(bytes);
 }
 
+/** The record that a parser has read last. Only the views of its getters may be kept. */
+export class StreamRecord implements EngineEntry {
+  bytes = EMPTY_BYTES;
+  keyAt = 0;
+  keyEnd = 0;
+  valueAt = 0;
+  valueEnd = 0;
+
+  get namespace(): number {
+    return this.bytes[this.keyAt] as number;
+  }
+
+  get key(): Uint8Array {
+    return this.bytes.subarray(this.keyAt, this.keyEnd);
+  }
+
+  get value(): Uint8Array {
+    return this.bytes.subarray(this.valueAt, this.valueEnd);
+  }
+}
+
 /** Parses a stream that arrives in pieces. Throws a `RangeError` on malformed input. */
 export class SnapshotStreamParser {
+  /** Those of the end marker, once it is read. */
+  counts: RecordCounts | undefined;
+  readonly #record = new StreamRecord();
   /** The parts of an incomplete item, and the bytes that it is known to lack. */
   #rest: Uint8Array[] = [];
   #missingBytes = 0;
-  #isAtEnd = false;
   #taken = 0;
   #offset = 0;
 
@@ -183,13 +167,8 @@ export class SnapshotStreamParser {
     return this.#offset;
   }
 
-  /** Whether the end marker was read, with nothing after it. */
-  get isAtEnd(): boolean {
-    return this.#isAtEnd && this.#rest.length === 0;
-  }
-
-  /** Yields the items that this piece completes, as views. The piece must never change. */
-  *take(piece: Uint8Array): Generator<StreamItem> {
+  /** Passes on the records that this piece completes. The piece must never change. */
+  take(piece: Uint8Array, onRecord: (record: StreamRecord) => void): void {
     // Joining the parts of a large record again for each piece would take quadratic time.
     if (piece.length < this.#missingBytes) {
       this.#rest.push(copyBytes(piece));
@@ -197,47 +176,49 @@ export class SnapshotStreamParser {
       return;
     }
     const joined = this.#rest.length === 0 ? piece : Buffer.concat([...this.#rest, piece]);
-    // Each record takes several views, and those of a `Buffer` cost more.
+    // Views of a `Buffer` cost more.
     const bytes = new Uint8Array(joined.buffer, joined.byteOffset, joined.length);
-    const reader = new VarintReader(bytes);
+    const reader = new VarintReader((this.#record.bytes = bytes));
     let start = 0;
-    for (;;) {
+    for (; start < bytes.length; start = reader.offset) {
       this.#offset = this.#taken + start;
-      if (this.#isAtEnd && start < bytes.length)
-        throw new RangeError('trailing bytes after the end marker');
-      const item = start < bytes.length ? readItem(reader) : undefined;
-      if (item === undefined) break;
-      start = reader.offset;
-      if (item.kind === 'end') this.#isAtEnd = true;
-      yield item;
+      if (this.counts !== undefined) throw new RangeError('trailing bytes after the end marker');
+      const keyLength = length(reader, KEY_BYTES_MAX);
+      if (keyLength === 0) {
+        if ((this.counts = readCounts(reader)) === undefined) break;
+      } else if (keyLength !== undefined && readRecord(reader, keyLength, this.#record)) {
+        onRecord(this.#record);
+      } else break;
     }
     this.#taken += start;
+    if (this.counts === undefined) this.#offset = this.#taken;
     this.#rest = start < bytes.length ? [copyBytes(bytes.subarray(start))] : [];
     this.#missingBytes = reader.offset - bytes.length;
   }
 }
 
-/** The next item; undefined if the bytes end inside it. */
-function readItem(reader: VarintReader): StreamItem | undefined {
-  const keyLength = length(reader, KEY_BYTES_MAX);
-  if (keyLength === 0) return readEnd(reader);
-  const key = keyLength === undefined ? undefined : raw(reader, keyLength);
-  const valueLength = key === undefined ? undefined : length(reader, valueBytesMaxOf(key));
-  const value = valueLength === undefined ? undefined : raw(reader, valueLength);
-  return key === undefined || value === undefined ? undefined : { kind: 'record', key, value };
+/** False if the bytes end inside the record. The reader is then as far past their end as is known. */
+function readRecord(reader: VarintReader, keyLength: number, record: StreamRecord): boolean {
+  record.keyAt = reader.offset;
+  record.keyEnd = reader.offset += keyLength;
+  const valueLength = length(reader, valueBytesMaxOf(record.namespace));
+  if (valueLength === undefined) return false;
+  record.valueAt = reader.offset;
+  record.valueEnd = reader.offset += valueLength;
+  return reader.offset <= reader.bytes.length;
 }
 
-function readEnd(reader: VarintReader): StreamItem | undefined {
+function readCounts(reader: VarintReader): RecordCounts | undefined {
   const parts = length(reader, 256);
   if (parts === undefined) return undefined;
   const counts = new Map<number, number>();
   for (let i = 0; i < parts; i++) {
-    const namespace = raw(reader, 1)?.[0];
+    const namespace = reader.bytes[reader.offset++];
     const count = length(reader, Number.MAX_SAFE_INTEGER);
     if (namespace === undefined || count === undefined) return undefined;
     counts.set(namespace, count);
   }
-  return { kind: 'end', counts };
+  return counts;
 }
 
 /** A varint; undefined if the bytes end inside it. */
@@ -250,14 +231,6 @@ function length(reader: VarintReader, max: number): number | undefined {
   if (value > max)
     throw new RangeError(`length ${String(value)} exceeds the limit of ${String(max)}`);
   return value;
-}
-
-/** The next bytes; undefined if some are missing, and the reader is then that far past the end. */
-function raw(reader: VarintReader, bytes: number): Uint8Array | undefined {
-  const start = reader.offset;
-  reader.offset += bytes;
-  if (reader.offset > reader.bytes.length) return undefined;
-  return reader.bytes.subarray(start, reader.offset);
 }
 
 /** The error for a corrupt snapshot. `what` describes the defect, and is also in `details`. */

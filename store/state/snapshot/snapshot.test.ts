@@ -1,6 +1,6 @@
 /** Export and import of a state: nothing is lost, and corruption is never accepted. */
 import t from 'tap';
-import { copyBytes, equalBytes, utf8 } from '../../../base/encoding/bytes';
+import { concatBytes, copyBytes, equalBytes, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { SeededRandom, type Random } from '../../../base/ports/random';
 import { hasCode } from '../../../base/error';
@@ -9,7 +9,8 @@ import { MemoryEngine, readAll, type EngineEntry, type EngineIterator } from '..
 import { changeBounds, changeKey, META_KEYS, NAMESPACE, namespaceBounds } from '../../mvcc';
 import { snapshotMetaKeys, TABLE_NAMESPACES } from '../../mvcc';
 import type { CommandBody } from '../../command';
-import { encodeEnd, encodeRecords, SnapshotStreamParser } from './snapshot-format';
+import { PieceWriter } from './piece-writer';
+import { SnapshotStreamParser } from './snapshot-format';
 import { StateImport } from './state-import';
 import { StateStore } from '../state-store';
 import { ALL, at, Bench, CLUSTER, CONF, put, remove, settle, plainAuth } from '../test-support';
@@ -380,18 +381,16 @@ t.test('a state remembers its snapshot until the Raft log has the mark (R44)', a
 
 t.test('the pieces of a large record are joined once, when the last one arrives', (t) => {
   const record = { key: utf8('k'), value: new SeededRandom('large').bytes(100_000) };
-  const stream = encodeRecords([record]);
+  const writer = new PieceWriter();
+  writer.add(record);
+  const stream = concatBytes(...writer.finish());
   const parser = new SnapshotStreamParser();
   const joins = t.capture(Buffer, 'concat', Buffer.concat.bind(Buffer));
-  const items = [];
-  for (let start = 0; start < stream.length; start += 1_000)
-    items.push(...parser.take(stream.subarray(start, start + 1_000)));
-  t.equal(joins().length, 1);
-  t.same(
-    items.map((item) => item.kind === 'record' && equalBytes(item.value, record.value)),
-    [true],
-  );
-  t.match([...parser.take(encodeEnd(new Map()))], [{ kind: 'end' }]);
-  t.ok(parser.isAtEnd);
+  const found: boolean[] = [];
+  for (let start = 0; start < stream.length; start += 1_000) {
+    const piece = stream.subarray(start, start + 1_000);
+    parser.take(piece, ({ value }) => found.push(equalBytes(value, record.value)));
+  }
+  t.same([joins().length, found, parser.counts], [1, [true], new Map([[record.key[0], 1]])]);
   t.end();
 });

@@ -5,14 +5,14 @@
 import { assert } from '../../../base/assert';
 import type { Hash128 } from '../../../base/encoding/hash128';
 import { mark } from '../../../base/mark';
-import { chunksOf, type EngineEntry } from '../../engine';
+import { chunksOf } from '../../engine';
 import { storeError } from '../../errors';
-import { checkedBody, corrupt, cutOf, encodeChange, NAMESPACE, namespaceBounds } from '../../mvcc';
-import { FIRST_REVISION, RecordWriter, TABLE_NAMESPACES, TableSums } from '../../mvcc';
-import { scanChanges, scanVisible, type ScanSource } from '../read/change-scan';
+import { checkedBody, corrupt, cutOf, NAMESPACE, namespaceBounds } from '../../mvcc';
+import { FIRST_REVISION, TABLE_NAMESPACES, TableSums, type ChangeCursor } from '../../mvcc';
+import { scanChanges, scanVisible, withoutCache, type ScanSource } from '../read/change-scan';
 import type { ReadView } from '../read/read-view';
 import type { ExportMeta } from './export-meta';
-import { encodedBytes, encodeEnd, encodeRecords } from './snapshot-format';
+import { PieceWriter } from './piece-writer';
 import type { HeldTables } from './table-snapshots';
 import { withoutPauses } from './without-pauses';
 
@@ -46,8 +46,7 @@ export class StateExport {
   readonly #stream: AsyncGenerator<Uint8Array, undefined>;
   /** Encoded, and not handed out yet. */
   #encoded: Uint8Array = new Uint8Array(0);
-  #pieceBytes = 0;
-  #skippedBytes = 0;
+  readonly #pieces = new PieceWriter();
   #isReading = false;
   #isClosed = false;
   #cause = '';
@@ -68,7 +67,7 @@ export class StateExport {
   next(bytesMax: number): Promise<Uint8Array | undefined> {
     assert(bytesMax > 0, 'a piece has at least a byte', { bytesMax });
     return this.#read(async () => {
-      this.#pieceBytes = bytesMax;
+      this.#pieces.pieceBytes = bytesMax;
       const encoded = this.#encoded.length > 0 ? this.#encoded : (await this.#stream.next()).value;
       if (encoded === undefined) return undefined;
       this.#encoded = encoded.subarray(bytesMax);
@@ -114,52 +113,34 @@ export class StateExport {
 
   /** As many whole records at a time as fit into a piece, and then the end marker. */
   async *#encode(): AsyncGenerator<Uint8Array, undefined> {
-    const counts = new Map<number, number>();
-    const records: EngineEntry[] = [];
-    let bytes = 0;
-    for await (const chunk of this.#records()) {
-      this.#checkOpen();
-      for (const record of chunk) {
-        const size = encodedBytes(record);
-        if (bytes + size > this.#pieceBytes && records.length > 0) {
-          yield encodeRecords(records.splice(0));
-          bytes = 0;
-        }
-        const namespace = record.key[0] as number;
-        counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
-        records.push(record);
-        bytes += size;
-      }
-      if (this.#skippedBytes < this.view.tuning.exportSkippedBytes) continue;
-      mark('backup skipped much history');
-      // Without a record, this is the empty piece that `withoutPauses` replaces.
-      yield encodeRecords(records.splice(0));
-      bytes = 0;
-      this.#skippedBytes = 0;
-    }
-    if (records.length > 0) yield encodeRecords(records);
-    yield encodeEnd(counts);
-  }
-
-  async *#records(): AsyncGenerator<readonly EngineEntry[]> {
-    const { source, meta } = this.#options;
-    const { pinnedRevision, baseRevision, revision } = this.view;
-    yield meta.records;
-    yield* this.#tables();
+    const { meta } = this.#options;
+    const source = withoutCache(this.#options.source);
+    const { pinnedRevision, baseRevision, revision, tuning } = this.view;
+    const pieces = this.#pieces;
+    for (const record of meta.records) pieces.add(record);
     const cut = cutOf({ compactDone: pinnedRevision, baseRevision });
+    let skippedBytes = 0;
     const skipped = (bytes: number): void => {
-      this.#skippedBytes += bytes + SKIPPED_RECORD_BYTES;
+      skippedBytes += bytes + SKIPPED_RECORD_BYTES;
     };
-    const later = scanChanges(source, { main: cut + 1, sub: 0, through: revision });
-    const writer = new RecordWriter();
-    for (const scan of [scanVisible(source, cut, skipped), later]) {
-      for await (const chunk of scan) {
-        yield chunk.map(({ change, record }) => record ?? encodeChange(writer, change));
+    const take = (record: ChangeCursor): true => pieces.addChange(record);
+    const later = { main: cut + 1, sub: 0, through: revision, isByKey: true };
+    const scans = [scanVisible(source, cut, take, skipped), scanChanges(source, later, take)];
+    for (const scan of [this.#tables(), ...scans]) {
+      for await (const _ of scan) {
+        this.#checkOpen();
+        yield* pieces.takeFull();
+        if (skippedBytes < tuning.exportSkippedBytes) continue;
+        mark('backup skipped much history');
+        // Without a record, this is the empty piece that `withoutPauses` replaces.
+        yield pieces.takeRest();
+        skippedBytes = 0;
       }
     }
+    yield* pieces.finish();
   }
 
-  async *#tables(): AsyncGenerator<readonly EngineEntry[]> {
+  async *#tables(): AsyncGenerator<void> {
     const { source, tables, meta, content } = this.#options;
     const { engine } = source;
     const { start } = namespaceBounds(TABLE_NAMESPACES[0] as number);
@@ -168,11 +149,12 @@ export class StateExport {
     const sums = new TableSums();
     const iterator = engine.iterate({ start, end }, { snapshot: tables.snapshot });
     for await (const chunk of chunksOf(iterator)) {
-      for (const { key, value } of chunk) {
-        checkedBody(engine.location, key, value);
-        sums.put(key, value);
+      for (const record of chunk) {
+        checkedBody(engine.location, record.key, record.value);
+        sums.put(record.key, record.value);
+        this.#pieces.add(record);
       }
-      yield chunk;
+      yield;
     }
     tables.release();
     const mismatch = sums.mismatch(meta.applied, this.#options.keysHash);

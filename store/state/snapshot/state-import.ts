@@ -57,11 +57,11 @@ export class StateImport {
   /** Verifies a piece, and begins to write it. Pieces may be split anywhere. One at a time. */
   async write(piece: Uint8Array): Promise<void> {
     assert(this.#check !== undefined, 'no piece follows the end');
-    for (const { key, value } of this.#check.take(piece)) {
+    this.#check.look(piece, ({ key, value }) => {
       if (key[0] === NAMESPACE.meta) {
         this.#meta.set(bytesId(key), { key: copyBytes(key), value: copyBytes(value) });
       } else this.#writer.put(key, value);
-    }
+    });
     await this.#writer.startWrite();
   }
 

@@ -24,16 +24,17 @@ export class StateRestore {
 
   /** Verifies a piece, and begins to write it. Pieces may be split anywhere. One at a time. */
   async write(piece: Uint8Array): Promise<void> {
-    for (const record of this.#check.take(piece)) {
-      const namespace = record.key[0] as number;
+    this.#check.look(piece, (record) => {
+      const { namespace } = record;
       if (namespace === NAMESPACE.session) {
         throw storeError(
           'STORE_INVALID',
           'Cannot restore a snapshot with sessions: it is not a backup',
         );
       }
-      if (isRestored(namespace) && this.#writer.put(record)) await this.#writer.startWrite();
-    }
+      if (isRestored(namespace)) this.#writer.put(record);
+    });
+    if (this.#writer.isDue) await this.#writer.startWrite();
   }
 
   /** Makes the state durable. Each member's log must start after the returned position. */
@@ -56,7 +57,8 @@ export async function restoreForeign(
   onBytes?.(bytes);
   for (const record of snapshot.records(index)) {
     bytes += record.key.length + record.value.length;
-    if (!writer.put(record)) continue;
+    writer.put(record);
+    if (!writer.isDue) continue;
     await writer.startWrite();
     onBytes?.(bytes);
   }

@@ -138,7 +138,7 @@ export interface ServedStore
    */
   list(
     range: KeyRange,
-    options?: ListOptions & Traced & Pick<WantedPairs, 'onPart' | 'bytesMax'>,
+    options?: ListOptions & Traced & Pick<WantedPairs, 'onPart' | 'onRecord' | 'bytesMax'>,
   ): Promise<ListResult & PickedPairs>;
   /** This member's own lease calls. They fail with `RAFT_NOT_LEADER` unless it leads. */
   readonly atLeader: ServedLeases;
