@@ -5,7 +5,7 @@
 import type { Counter, Gauge, Histogram, MetricsRegistry } from '../../base/metrics';
 import type { GroupResource } from '../machinery/object';
 
-/** The counters of all resources of one API server; the first labels are those of {@link resourceLabels}. */
+/** The counters of one API server. The first labels are those of {@link resourceLabels}. */
 export interface StorageMetrics {
   /** Lists served by a range read of the store. */
   readonly storeLists: Counter;

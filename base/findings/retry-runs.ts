@@ -36,7 +36,7 @@ interface Repeats {
 export class RetryRuns {
   readonly #requests = new RecentTable<string, Repeats>(REQUESTS_MAX);
 
-  /** It may be called as late as the request's end. */
+  /** The call may come as late as the request's end. */
   onRequest(key: string, timeMs: number): void {
     const known = this.#requests.get(key);
     if (known === undefined) {

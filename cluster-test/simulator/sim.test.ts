@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { isLongRun } from '../../base/test-support/run-size';
-import { minimise } from '../../base/delta-debugging';
+import { minimise } from '../../base/async/delta-debugging';
 
 /** Runs the simulator's command line, and returns its exit code and output. */
 async function sim(...flags: readonly string[]): Promise<{ code: number | null; text: string }> {

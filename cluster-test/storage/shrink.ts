@@ -1,5 +1,5 @@
 /** Shrinks a failing plan to the steps and requests that its failure needs. */
-import { minimise } from '../../base/delta-debugging';
+import { minimise } from '../../base/async/delta-debugging';
 import type { Plan, Step } from './plan/plan';
 
 export interface Failed {

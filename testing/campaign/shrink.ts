@@ -1,5 +1,5 @@
 /** Finds the few faults of a failed schedule that still fail. Each try costs a whole run. */
-import { minimise } from '../../base/delta-debugging';
+import { minimise } from '../../base/async/delta-debugging';
 import { formatStep, type Step } from './schedule';
 
 export interface ShrinkOptions {

@@ -63,7 +63,7 @@ export interface Cluster
   findings(options?: FindingsOptions): Promise<(Finding | StoreFinding)[]>;
   /** Issues a client certificate. The user has no permissions until RBAC grants some. */
   addUser(user: UserOptions): Promise<ApiAccess>;
-  /** Opens a way to the store and the API for one client, which the test can cut, slow and reset. */
+  /** Opens one client's way to the store and the API, which the test can cut, slow and reset. */
   link(options?: LinkOptions): Promise<ApiLink>;
   /** Every retained version of a key of the store, oldest first. It needs a quorum. */
   history(query: KeyQuery): Promise<KeyHistory>;

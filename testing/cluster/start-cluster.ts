@@ -12,7 +12,7 @@ import { storeFaultCalls } from './handle/store-fault-calls';
 import type { ClusterInfo } from './host/launch';
 import { checkClusterOptions, type ClusterOptions, type StoreClusterOptions } from './options';
 
-/** Starts only the replicas of a store, on free loopback ports, and resolves when they are ready. */
+/** Starts only a store's replicas, on free loopback ports, and resolves when they are ready. */
 export function startCluster(options: StoreClusterOptions): Promise<StoreCluster>;
 /**
  * Starts what `keelson up` does, on free loopback ports, and resolves when it is ready. If it

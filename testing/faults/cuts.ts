@@ -14,7 +14,7 @@ export function bothWays(some: readonly string[], others: readonly string[]): re
   return [...directions(some, others), ...directions(others, some)];
 }
 
-/** Cuts links, and knows who still reaches whom. */
+/** Cuts links, and knows which members still reach each other. */
 export class Cuts {
   readonly #links: Pick<Links, 'impose'>;
   /** By sender, the receivers that get nothing from it. */

@@ -35,7 +35,7 @@ export type MemberLinks = Pick<
   'open' | 'impose' | 'reset' | 'halfOpen' | 'closeTo' | 'close'
 >;
 
-/** What a cluster is made of. */
+/** The arguments of a cluster's constructor. */
 export interface ClusterParts<ItsLinks> {
   readonly supervised: Cluster;
   readonly options: ClusterOptions;

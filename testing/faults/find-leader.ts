@@ -1,16 +1,27 @@
-/** Asks the replicas who leads. A leader that is cut off may still claim to, so others must agree. */
+/** Asks the replicas who leads. One that is cut off may still claim to, so others must agree. */
 import { CommandError } from '../../base/failure';
 import { RealClock } from '../../base/node';
 import { delay } from '../../base/ports/clock';
 import type { MemberStatus } from '../../store';
-import type { FaultyCluster } from './faulty-cluster';
+import type { AbortableKvClient } from '../../store/wire';
+import type { Cluster } from '../../supervisor/cluster';
+import type { Cuts } from './cuts';
 
 const POLL_MS = 25;
+
+/** What the search needs of a cluster. */
+interface Members {
+  readonly replicas: readonly string[];
+  readonly supervised: Pick<Cluster, 'child'>;
+  readonly cuts: Pick<Cuts, 'areConnected'>;
+  storeClient(options: { readonly replica: string }): AbortableKvClient;
+  whyDown(name: string): string;
+}
 
 type Statuses = ReadonlyMap<string, MemberStatus>;
 
 /** Waits for a leader that a connected quorum follows, and returns its name. */
-export async function findLeader(cluster: FaultyCluster, timeoutMs: number): Promise<string> {
+export async function findLeader(cluster: Members, timeoutMs: number): Promise<string> {
   const clock = new RealClock();
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   for (;;) {
@@ -28,7 +39,7 @@ export async function findLeader(cluster: FaultyCluster, timeoutMs: number): Pro
 }
 
 /** By name, of the replicas that respond. */
-async function statusesOf(cluster: FaultyCluster): Promise<Statuses> {
+async function statusesOf(cluster: Members): Promise<Statuses> {
   const statuses = new Map<string, MemberStatus>();
   const asked = cluster.replicas.map(async (replica) => {
     const child = cluster.supervised.child(replica);
@@ -42,7 +53,7 @@ async function statusesOf(cluster: FaultyCluster): Promise<Statuses> {
   return statuses;
 }
 
-function leadsQuorum({ cuts, replicas }: FaultyCluster, name: string, statuses: Statuses): boolean {
+function leadsQuorum({ cuts, replicas }: Members, name: string, statuses: Statuses): boolean {
   const own = statuses.get(name);
   if (own?.role !== 'leader') return false;
   const supporters = [...statuses].filter(

@@ -89,7 +89,7 @@ export interface InjectableFault {
   readonly summary: string;
   /** The range from which `keelson cluster-test` draws the time until it undoes the fault. */
   readonly lastsMs: readonly [least: number, most: number];
-  /** Whether it needs a healthy cluster, so that a schedule should let no other fault overlap it. */
+  /** Whether it needs a healthy cluster, so that no other fault should overlap it. */
   readonly isAlone: boolean;
   /** Why it cannot be injected into this cluster on this machine. Absent if it can. */
   readonly obstacle?: string;

@@ -36,6 +36,7 @@ export const ROWS: readonly Row[] = [
 
   ['store/etcd/client/', 'etcd', 'store', 'commands'],
   ['store/etcd/proto/', 'etcd', 'store', 'commands'],
+  ['store/etcd/services/link-urls', 'etcd', 'store', 'testing'],
   ['store/etcd/', 'etcd', 'store'],
   ['runtime/etcd/', 'etcd', 'store', 'apiserver', 'testing', 'commands'],
   ['backup/etcd/', 'etcd', 'store', 'commands'],
@@ -50,12 +51,13 @@ export const ROWS: readonly Row[] = [
   ['cluster-test/end-to-end/control-plane/kube-apiserver', 'etcd'],
 
   ['store/client/values/', 'library', 'store'],
+  ['runtime/library/store/connect-store', 'library', 'testing', 'commands'],
   ['runtime/library/store/', 'library', 'commands'],
   ['runtime/library/lost-directory', 'library'],
   ['runtime/store-entry', 'library', 'docs'],
   ['cluster-test/fault-injection/run/shared-directory', 'library'],
 
-  ['store/client/', 'store', 'library', 'commands'],
+  ['store/client/', 'store', 'library', 'testing', 'commands'],
   ['store/watch/', 'store'],
   ['store/lease/', 'store', 'etcd'],
   ['store/mvcc/', 'store', 'etcd', 'commands'],

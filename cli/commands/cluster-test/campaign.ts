@@ -29,7 +29,7 @@ export interface CampaignFlags {
   readonly tls: boolean;
 }
 
-/** These describe the first run, and not a replay. Each takes a value. */
+/** The flags that describe the first run, and not a replay. Each takes a value. */
 const NOT_REPLAYED = /^--(seed|replay|scenario|minutes|shrink-minutes)(=|$)/;
 
 /** The exit code is 1 if the campaign found a failure, and 2 if it reached no verdict. */

@@ -1,6 +1,6 @@
 /** Runs lists of steps on fresh stores, and minimises a list that fails. */
 import { SeededRandom, type Random } from '../../../base/ports/random';
-import { minimise } from '../../../base/delta-debugging';
+import { minimise } from '../../../base/async/delta-debugging';
 import { Comparison } from './comparison';
 import { etcdVersion, startOracle } from './etcd-oracle';
 import { startKeelsonFollower } from './follower';

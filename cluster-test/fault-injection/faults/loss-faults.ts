@@ -1,4 +1,4 @@
-/** A real file system that fills, and corrupted or lost data, which only ever affects a minority. */
+/** A real file system that fills, and corrupted or lost data, which only affects a minority. */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '../../../base/ports/random';

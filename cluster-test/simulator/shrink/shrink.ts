@@ -5,7 +5,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { minimise } from '../../../base/delta-debugging';
+import { minimise } from '../../../base/async/delta-debugging';
 import { FAILURES } from '../failure-report';
 import { sayFault, type Fault } from '../faults/fault';
 import { runSeed, type SeedReport } from '../run-seed';

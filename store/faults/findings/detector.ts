@@ -12,7 +12,7 @@ export interface SeenRequest {
   readonly operation: StoreOperation;
   readonly call: SeenCall;
   readonly writeId: string | undefined;
-  /** Those of all branches. */
+  /** The steps of all branches. */
   readonly steps: readonly Step[];
   readonly timeMs: number;
   /** The last change that was seen before it. */
@@ -24,7 +24,7 @@ export interface SeenResponse {
   readonly request: SeenRequest;
   readonly result: SeenResult | undefined;
   readonly failure: SeenFailure | undefined;
-  /** Those that ran, or without a result those that may have. */
+  /** The steps that ran, or without a result those that may have. */
   readonly steps: readonly Step[];
   readonly timeMs: number;
 }

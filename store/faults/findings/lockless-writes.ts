@@ -22,7 +22,7 @@ const SHAPE_BYTES = 256;
 interface Writer {
   /** The locks that all its unconditional writes relied on; undefined before the first. */
   always?: ReadonlySet<string>;
-  /** Its last write under each lock. */
+  /** The client's last write under each lock. */
   readonly under: Map<string, Moment & { readonly key: string }>;
 }
 

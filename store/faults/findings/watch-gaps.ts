@@ -20,7 +20,7 @@ const STREAMS_MAX = 128;
 const READS_MAX = 1000;
 /** A watch continues a read or a watch only if it follows this soon. */
 const FOLLOWS_MS = 30_000;
-/** A client has gone on when it has sent requests at this many moments, which lie this far apart. */
+/** A client has gone on when it has sent requests at this many moments, this far apart. */
 const GOING_ON = { moments: 3, apartMs: 500 } as const;
 
 /** Up to where a client knows a range, and from what. */

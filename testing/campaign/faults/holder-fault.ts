@@ -9,7 +9,7 @@ import { onEachSide, seconds, type CampaignFault, type Scene } from './scene';
 const WAITED_TTL_MS_MAX = 15_000;
 /** Time for the next holder to do some work. */
 const SUCCESSOR_MS = 3000;
-/** These writes cannot be fenced, so they are the likeliest to do harm. */
+/** Writes that cannot be fenced, and so are the likeliest to do harm. */
 const PLAIN_WRITES = ['put', 'delete', 'patch'];
 /** Copies without the lock may make the same kind of write. */
 const CATCHES_PER_KIND = 3;

@@ -1,4 +1,4 @@
-/** What a campaign does about leases that nobody renews any more. */
+/** What a campaign does about leases that their client no longer renews. */
 import type { StoreClient } from '../../../store/client';
 import type { StoreCluster } from '../../cluster/cluster';
 import { endLease } from '../traffic/store-traffic';

@@ -17,7 +17,7 @@ export interface ProgramsOptions {
 /** A started command. */
 export interface Program {
   readonly running: RunningCommand;
-  /** The end of its output, safe for a terminal. It is complete once the command is stopped or killed. */
+  /** The end of its output, safe for a terminal, and complete once the command has ended. */
   readonly tail: () => string;
 }
 

@@ -38,7 +38,7 @@ const FIRST_REQUEST_MS = 120_000;
 /** Once one copy has sent a request, the others may just have no work. */
 const OTHER_COPIES_MS = 5000;
 const CALM_MS = 2000;
-/** Longer than a client's usual timeout, so that a load which reaches nothing has failed by then. */
+/** Longer than a client's usual timeout, so that a load which reaches nothing has failed. */
 const FIRST_LOAD_MS = 10_000;
 const BROKEN_FAULTS_MAX = 3;
 /** The load runs for this long before the first fault of a round, and after its last. */
@@ -50,7 +50,7 @@ export class Run {
   readonly #rounds: Step[][] = [];
   #load: Load | undefined;
   #brokenFaults = 0;
-  /** Those that the copies have been seen to use. */
+  /** The sides that the copies have been seen to use. */
   readonly #sides = new Set<Traffic>();
 
   constructor(options: RunOptions) {

@@ -59,7 +59,7 @@ function forward(plain: Socket, port: number, secureContext: SecureContext, alpn
   secure.allowHalfOpen = true;
   secure.setNoDelay(true);
   secure.on('error', () => reset(plain));
-  // What the client has written still goes out, and nobody is left to read the responses.
+  // What the client has written still goes out, but it can no longer read the responses.
   plain.once('close', () => secure.end().resume());
   plain.pipe(secure).pipe(plain);
 }
