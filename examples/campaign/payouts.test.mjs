@@ -22,7 +22,8 @@ const options = {
 
 test('a campaign finds a double payment, and the fix survives the same faults', async () => {
   using logs = mkdtempDisposableSync(join(tmpdir(), 'payouts-'));
-  const campaign = { ...options, seed: 'example', directory: logs.path };
+  // This service recovers within a second or two, so a failing check need not wait long.
+  const campaign = { ...options, seed: 'example', settleMs: 15_000, directory: logs.path };
 
   const error = await runCampaign({ ...campaign, command: ['node', 'payouts.mjs'] }).then(
     () => assert.fail('The bug was not found'),

@@ -11,7 +11,7 @@ import { judgeRound, type JudgeOptions } from './run/judge';
 import { Timeline } from './run/timeline';
 import { drawSteps, formatStep, parseSteps, selectChoices } from './schedule';
 import { shrink } from './shrink';
-import { keyFamilies, writeKinds } from './traffic/write-kinds';
+import { familiesOf, prefixOf, writeKinds } from './traffic/write-kinds';
 
 const CLUSTER = ['kill-leader', 'split', 'flap', 'delay'].map((name) => ({ name, group: 'links' }));
 const ALL = [...OWN_FAULTS, ...CLUSTER];
@@ -34,15 +34,15 @@ function hurriedClock() {
 
 t.test('a seed fixes the schedule, and each pass has every aimed fault', async (t) => {
   const aimed = namesOf(OWN_FAULTS.filter(({ group }) => group === 'aimed'));
-  const pass = aimed.length + 6;
+  const pass = aimed.length + 2;
   t.same(draw('a', 100), draw('a', 100));
   t.notSame(draw('a', 100), draw('b', 100));
-  const steps = draw('a', 2 * pass);
+  const steps = draw('a', 2 * pass + 6);
   for (const half of [steps.slice(0, pass), steps.slice(pass)]) {
     const drawn = namesOf(half).filter((name) => aimed.includes(name));
     t.same(drawn.toSorted(), aimed.toSorted());
   }
-  t.equal(new Set(namesOf(steps)).size, ALL.length, 'no other fault repeats before all have come');
+  t.equal(new Set(namesOf(steps)).size, aimed.length + 5 + 4, 'the others come in turn');
   t.same(new Set(namesOf(draw('a', 9, CLUSTER.slice(0, 1)))), new Set(['kill-leader']));
 });
 
@@ -83,15 +83,20 @@ t.test('shrinking finds the faults that are needed, in few runs', async (t) => {
 });
 
 t.test('writes are sorted into kinds by what their keys share', async (t) => {
-  const keys = ['/jobs/17/state', '/jobs/a4', 'job-7', '/svc/ada', ...Array(3).fill('/svc/total')];
-  t.same(keyFamilies(keys).slice(0, 5), ['/jobs/', '/jobs/', 'job-', '/svc/', '/svc/total']);
+  const keys = ['/jobs/17/state', '/jobs/a4', 'job-7', '/svc/ada'];
+  t.same(keys.map(prefixOf), ['/jobs/', '/jobs/', 'job-', '/svc/']);
+  const keyOf = (id: number) =>
+    id === 50 ? '/rare/1' : [`/jobs/${id}`, '/jobs/total', `/accounts/${id % 4}`][id % 3]!;
   const writes = Array.from({ length: 101 }, (_, id) => {
-    const key = id === 50 ? '/rare/1' : `/often/${id}`;
-    return { id, timeMs: id * 100, client: 'copy-1', key, operation: 'put', hasWritten: true };
+    const key = keyOf(id);
+    const [client, operation, isBlind] = ['copy-1', 'put', key.startsWith('/jobs/')];
+    return { id, timeMs: id * 100, client, key, operation, hasWritten: true, isBlind };
   });
-  t.same(writeKinds(writes, keyFamilies(writes.map(({ key }) => key))), [
-    { operation: 'put', family: '/often/', patienceMs: 1000 },
-    { operation: 'put', family: '/rare/', patienceMs: 6000 },
+  t.same(writeKinds(writes, familiesOf(writes, prefixOf)), [
+    { operation: 'put', family: '/accounts/', patienceMs: 1000, risk: 0 },
+    { operation: 'put', family: '/jobs/', patienceMs: 1000, risk: 1 },
+    { operation: 'put', family: '/jobs/total', patienceMs: 1000, risk: 2 },
+    { operation: 'put', family: '/rare/', patienceMs: 6000, risk: 0 },
   ]);
 });
 

@@ -21,8 +21,11 @@ export const AIMED = 'aimed';
 /** The faults of a copy's process and of its link. All other groups are the cluster's. */
 export const COPIES = 'copies';
 
-/** For each pass through the aimed faults, how many come from the copies' and the cluster's. */
-const OTHERS_PER_PASS = 3;
+/**
+ * For each pass through the aimed faults, how many come from the copies' and from the cluster's.
+ * The first pass has few, so that even a slow program meets all aimed faults in two minutes.
+ */
+const OTHERS_PER_PASS = { first: 1, later: 4 };
 
 /** An endless schedule, in which each pass has every aimed fault once. */
 export function* drawSteps(seed: string, choices: readonly Choice[]): Generator<Step, never> {
@@ -35,9 +38,8 @@ export function* drawSteps(seed: string, choices: readonly Choice[]): Generator<
     .filter((deck) => deck.length > 0)
     .map((deck) => deal(deck, random));
   for (let number = 1; ;) {
-    const others = decks.flatMap((deck) =>
-      Array.from({ length: OTHERS_PER_PASS }, () => deck.next().value),
-    );
+    const length = number === 1 ? OTHERS_PER_PASS.first : OTHERS_PER_PASS.later;
+    const others = decks.flatMap((deck) => Array.from({ length }, () => deck.next().value));
     for (const { name } of shuffled([...aimed, ...others], random)) {
       yield { name, number: number++ };
     }

@@ -9,8 +9,6 @@ import { onEachSide, seconds, type CampaignFault, type Scene } from './scene';
 const WAITED_TTL_MS_MAX = 15_000;
 /** Time for the next holder to do some work. */
 const SUCCESSOR_MS = 3000;
-/** Writes that cannot be fenced, and so are the likeliest to do harm. */
-const PLAIN_WRITES = ['put', 'delete', 'patch'];
 /** Copies without the lock may make the same kind of write. */
 const CATCHES_PER_KIND = 3;
 
@@ -19,10 +17,9 @@ async function pauseHolder(scene: Scene, side: Traffic): Promise<boolean> {
   // A lock that is held only briefly may be free just now.
   await scene.until(async () => (locks = await holdersOf(scene, side)).length > 0, 1000);
   if (locks.length === 0) return false;
-  const rank = ({ operation }: ExpectedKind): number => (PLAIN_WRITES.includes(operation) ? 0 : 1);
   const kinds = (await drawKinds(scene, side, Infinity))
     .filter(({ family }) => !locks.some((lock) => lock.isOwnKey(family)))
-    .toSorted((one, other) => rank(one) - rank(other));
+    .toSorted((one, other) => other.risk - one.risk);
   for (const kind of kinds.slice(0, 4)) {
     if (await pauseAtWrite(scene, side, kind)) return true;
   }

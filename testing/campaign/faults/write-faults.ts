@@ -12,7 +12,8 @@ const KILLING_MS = 6000;
 
 async function holdWrites(scene: Scene, side: Traffic): Promise<boolean> {
   let hasActed = false;
-  for (const kind of await drawKinds(scene, side, 4)) {
+  const kinds = (await drawKinds(scene, side, Infinity)).toSorted((a, b) => b.risk - a.risk);
+  for (const kind of kinds.slice(0, 4)) {
     await using trap = await side.trap('hold', { client: ALL_COPIES, requests: kind, times: 1 });
     const write = await trap.caught(kind.patienceMs);
     if (write === undefined) continue;
@@ -39,7 +40,7 @@ function failWrites(
     for (; fired < 2; fired++) {
       await using trap = await side.trap(actionOf(scene), selection);
       if (!(await scene.until(async () => (await trap.fired()) > 0, kind.patienceMs))) break;
-      scene.say(`${verb} a ${describeKind(kind)}`);
+      scene.say(`${verb} one ${describeKind(kind)}`);
       await scene.wait(REACTION_MS);
     }
     return fired > 0;

@@ -12,6 +12,7 @@ import {
   type Trap,
   type TrapAction,
 } from './traffic';
+import { familiesOf } from './write-kinds';
 
 type Verb = Extract<NonNullable<RequestMatch['verb']>, string>;
 
@@ -36,7 +37,8 @@ export class ApiTraffic implements Traffic {
     return (await this.#cluster.requests({ verb: WRITES, after })).map((request) => {
       const { id, timeMs, user: client, verb: operation, revision } = request;
       const hasWritten = revision !== undefined;
-      return { id, timeMs, client, operation, key: keyOf(request), hasWritten };
+      const isBlind = operation !== 'create' && request.conditional !== true;
+      return { id, timeMs, client, operation, key: keyOf(request), hasWritten, isBlind };
     });
   }
 
@@ -49,7 +51,7 @@ export class ApiTraffic implements Traffic {
   }
 
   familiesOf(writes: readonly SeenRequest[]): readonly string[] {
-    return writes.map(({ key }) => key.slice(0, key.indexOf(' ')));
+    return familiesOf(writes, (key) => key.slice(0, key.indexOf(' ')));
   }
 
   /** A Lease is held by the copy that last wrote it. Its `holderIdentity` can be any text. */
@@ -90,7 +92,11 @@ function keyOf({ resource, group, subresource, namespace, name }: RequestSubject
 function matchOf(requests: Selection['requests']): RequestMatch {
   if (requests === undefined) return {};
   if (typeof requests === 'string') return { verb: requests === 'write' ? WRITES : requests };
-  return { verb: requests.operation as Verb, resource: requests.family };
+  const verb = requests.operation as Verb;
+  const [resource = '', path] = requests.family.split(' ');
+  if (path === undefined) return { verb, resource };
+  const [name = '', namespace] = path.split('/').reverse();
+  return { verb, resource, name, ...(namespace !== undefined && { namespace }) };
 }
 
 function specOf(action: TrapAction): FaultSpec {

@@ -12,7 +12,7 @@ import {
   type Trap,
   type TrapAction,
 } from './traffic';
-import { keyFamilies } from './write-kinds';
+import { familiesOf, prefixOf } from './write-kinds';
 
 export class StoreTraffic implements Traffic {
   readonly #cluster: StoreCluster;
@@ -26,7 +26,8 @@ export class StoreTraffic implements Traffic {
   async requests(after: number): Promise<readonly SeenRequest[]> {
     const writes = await this.#cluster.storeRequests({ operation: 'write', after });
     return writes.map(({ id, timeMs, client, key, operation, outcome }) => {
-      return { id, timeMs, client, key, operation, hasWritten: outcome === 'ok' };
+      const isBlind = operation !== 'txn';
+      return { id, timeMs, client, key, operation, isBlind, hasWritten: outcome === 'ok' };
     });
   }
 
@@ -39,7 +40,7 @@ export class StoreTraffic implements Traffic {
   }
 
   familiesOf(writes: readonly SeenRequest[]): readonly string[] {
-    return keyFamilies(writes.map(({ key }) => key));
+    return familiesOf(writes, prefixOf);
   }
 
   async holders(): Promise<readonly Holder[]> {

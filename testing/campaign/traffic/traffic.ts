@@ -14,12 +14,14 @@ export interface SeenRequest {
   readonly operation: string;
   /** Whether it changed something. */
   readonly hasWritten: boolean;
+  /** Whether it may overwrite or delete without a condition. */
+  readonly isBlind: boolean;
 }
 
 /** Writes that look alike, and so probably come from one place in the program. */
 export interface WriteKind {
   readonly operation: string;
-  /** A prefix of keys, or a resource. */
+  /** One key or object that is written often, or else a prefix of keys or a resource. */
   readonly family: string;
 }
 
