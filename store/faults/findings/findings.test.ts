@@ -94,6 +94,11 @@ check(['write-without-lock a n'], {
     s.revoke('a', s.enqueue('a', 'other'));
     arrive();
   },
+  'a client that has used another lock meanwhile': (s) => {
+    takeOver(s);
+    s.revoke('a', s.enqueue('a', 'other'));
+    s.put('a', 'n', '3');
+  },
   'a write whose member died': (s) => (takeOver(s), s.put('a', 'n', '3', { dies: true })),
   'a hand-made lock': (s) => {
     const leaseId = s.grant('a');
@@ -146,6 +151,18 @@ check([], {
     s.put('b', 'n', '1');
     s.revoke('b', leaseId);
     s.enqueue('a', 'lock');
+    s.put('a', 'n', '2');
+  },
+  'a write under the lock of the next job': (s) => {
+    takeOver(s);
+    s.enqueue('a', 'other');
+    s.put('a', 'n', '3');
+  },
+  'a write without the lock, after it was acquired again and released': (s) => {
+    s.expire(s.enqueue('a', 'lock'));
+    s.revoke('a', s.enqueue('a', 'lock'));
+    s.enqueue('b', 'lock');
+    s.put('b', 'n', '1');
     s.put('a', 'n', '2');
   },
   'a client that notes its loss in its own key': (s) => {

@@ -105,20 +105,29 @@ export class LocklessWrites implements Detector {
   }
 }
 
-/** A client that has acquired a lock since its loss has noticed that, or has been restarted. */
+/** `sentAt` is the revision at the write's request, and `revision` that of the write. */
 function standingOf(entries: readonly Entry[], sentAt: number, revision: number): Standing {
   const names = (some: readonly Entry[]): string[] => some.map(({ lock }) => lock.name);
-  const held = names(entries.filter((entry) => isHeldAt(entry, revision)));
-  const acquisitions = entries.map((it) => (it.lock.isConfirmed ? (it.held?.revision ?? 0) : 0));
-  const acquiredAt = Math.max(0, ...acquisitions.filter((at) => at <= sentAt));
-  const ended = entries.filter(({ deleted, lock }) => {
-    const at = deleted?.revision ?? Infinity;
-    return at >= acquiredAt && at < revision && !held.includes(lock.name);
-  });
+  const holding = entries.filter((entry) => isHeldAt(entry, revision));
+  const held = names(holding);
+  const heldFrom = ({ held }: Entry): number => held?.revision ?? Infinity;
+  const endOf = ({ deleted }: Entry): number => deleted?.revision ?? Infinity;
+  const acquired = entries.filter((it) => it.lock.isConfirmed && heldFrom(it) <= sentAt);
+  const lastAcquired = new Map(acquired.map((it) => [it.lock.name, heldFrom(it)]));
+  // A client that has acquired the lock again has noticed its loss, or has been restarted.
+  const ended = entries.filter(
+    (it) =>
+      endOf(it) < revision &&
+      endOf(it) >= (lastAcquired.get(it.lock.name) ?? 0) &&
+      !held.includes(it.lock.name),
+  );
   // A release that is still in flight may turn out to have come too late.
-  const gone = ended.filter(({ isReleased }) => !isReleased);
-  const heldWhenSent = ended.filter(({ deleted }) => (deleted?.revision ?? 0) > sentAt);
-  return { held, gone, relied: new Set([...held, ...names(gone), ...names(heldWhenSent)]) };
+  const unreleased = ended.filter(({ isReleased }) => !isReleased);
+  const heldWhenSent = ended.filter((it) => endOf(it) > sentAt);
+  // A write under a newer lock belongs to newer work.
+  const newestAt = Math.max(0, ...acquired.filter((it) => holding.includes(it)).map(heldFrom));
+  const gone = unreleased.filter((it) => endOf(it) >= newestAt);
+  return { held, gone, relied: new Set([...held, ...names(unreleased), ...names(heldWhenSent)]) };
 }
 
 function kindOf(key: string, { keyValue }: WatchEvent): string {
