@@ -25,7 +25,7 @@ export interface SeenResponse {
   readonly conflict: ApiError | undefined;
 }
 
-/** A request and its status, also if a fault has failed it. A watch's ERROR event adds one. */
+/** A request and its status, even an injected one. A watch's 410 event is a second exchange. */
 export interface SeenExchange {
   readonly sighting: () => Sighting;
   readonly verb: string;

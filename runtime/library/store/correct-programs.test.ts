@@ -29,7 +29,8 @@ const PROGRAMS: Record<string, (copy: Copy) => Promise<unknown>> = {
     await create().catch(create);
   },
   append: async ({ store, newId }) => {
-    const [lists, id] = [store.values<string[]>('lists/'), newId()];
+    const lists = store.values<string[]>('lists/');
+    const id = newId();
     const add = () => lists.update('a', (all = []) => (all.includes(id) ? all : [...all, id]));
     await add().catch(add);
   },

@@ -19,7 +19,8 @@ async function untilFound(store: MemoryStore, step: () => Promise<unknown>) {
 t.test('a write that arrives after the loss of its lock needs a fence', async (t) => {
   for (const isFenced of [false, true]) {
     await using store = await openInMemory({});
-    const [a, b] = [store.connect('a'), store.connect('b')];
+    const a = store.connect('a');
+    const b = store.connect('b');
     const lock = await a.lock('lock');
     const match = { client: 'a', prefix: 'total' };
     const fault = await store.faults.add({ match, action: 'hold' });

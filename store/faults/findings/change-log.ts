@@ -10,7 +10,7 @@ const CHANGES_KEPT = 20_000;
 export interface KeyChange extends Moment {
   readonly key: string;
   readonly kind: 'put' | 'delete';
-  /** The change's client, if that is known. */
+  /** The writing client, if that is known. */
   author?: string;
 }
 

@@ -10,7 +10,7 @@ const WORD = /[\w\x80-\xff]+/g;
 
 /** One way to look at a put. */
 export interface Effect {
-  /** The write has created a key with a value, inserted words into a value, or assigned a value. */
+  /** The put has created a key with a value, inserted words into a value, or assigned a value. */
   readonly kind: 'creation' | 'insertion' | 'assignment';
   /** Where a repetition would show: a family of keys, or a key. */
   readonly scope: string;

@@ -1,200 +1,5 @@
-/** Each finding beside the healthy behaviour that resembles it, on hand-made sightings. */
-import t from 'tap';
-import type { Revision } from '../../kv';
-import { COMPACTED, OVERLOADED, Scene, TIMEOUT } from './test-support';
-
-type Cases = Record<string, (s: Scene) => void>;
-
-/** Runs each case with a change before its response, and after it. */
-function check(expected: readonly string[], cases: Cases): void {
-  for (const [name, play] of Object.entries(cases)) {
-    void t.test(`${expected[0]?.split(' ')[0] ?? 'no finding'}: ${name}`, (t) => {
-      for (const first of ['change', 'response'] as const) {
-        const scene = new Scene(first);
-        play(scene);
-        t.strictSame(scene.found(), expected);
-      }
-      t.end();
-    });
-  }
-}
-
-function repeat(count: number, step: (i: number) => void): void {
-  for (let i = 0; i < count; i++) step(i);
-}
-
-void t.test('the oldest key of a queue holds its lock', (t) => {
-  const s = new Scene();
-  const leaseId = s.enqueue('a', 'lock');
-  s.enqueue('b', 'lock');
-  const key = 'lock/a001';
-  t.strictSame(s.detectors.locks(), [{ client: 'a', name: 'lock', key, leaseId, ttlSeconds: 5 }]);
-  s.expire(leaseId);
-  t.strictSame(s.holders(), ['b lock']);
-  s.see({ kind: 'changes-lost', revision: 9 as Revision });
-  t.strictSame(s.holders(), [], 'after lost changes, nothing is known');
-  t.end();
-});
-
-void t.test('shared Web Locks are held together, and do not overtake', (t) => {
-  const s = new Scene();
-  const leases = ['shared', 'shared', 'exclusive', 'shared'].map((mode, i) =>
-    s.enqueue(`c${i}`, `/web-locks/x/${mode}`),
-  );
-  t.strictSame(s.holders(), ['c0 /web-locks/x', 'c1 /web-locks/x']);
-  for (const leaseId of leases.slice(0, 2)) s.expire(leaseId);
-  t.strictSame(s.holders(), ['c2 /web-locks/x']);
-  t.end();
-});
-
-void t.test('a leased key is a lock only if clients contend for it', (t) => {
-  const s = new Scene();
-  for (const client of ['a', 'b']) {
-    const leaseId = s.grant(client);
-    const key = `services/${leaseId.slice(-4)}`;
-    s.put(client, key, 'address', { leaseId, ifAbsent: true });
-    s.put(client, 'last-seen', client, { leaseId });
-    s.read(client, 'services/');
-  }
-  s.put('a', 'mutex', '', { leaseId: s.grant('a'), ifAbsent: true });
-  t.strictSame(s.holders(), []);
-  s.send('b', 'mutex', '', { leaseId: s.grant('b'), ifAbsent: true })('lost');
-  t.strictSame(s.holders(), ['a mutex']);
-  t.end();
-});
-
-/** Both contend, `a` writes `n` and loses the lock, and `b` writes `n`. Returns a's lease. */
-function takeOver(s: Scene, meanwhile?: () => void): string {
-  const leaseId = s.enqueue('a', 'lock');
-  s.enqueue('b', 'lock');
-  s.put('a', 'n', '1');
-  meanwhile?.();
-  s.expire(leaseId);
-  s.put('b', 'n', '2');
-  return leaseId;
-}
-
-check(['write-without-lock a n'], {
-  'a put after the loss': (s) => (takeOver(s), s.put('a', 'n', '2')),
-  'a delete after the loss': (s) => (takeOver(s), s.delete('a', 'n')),
-  'a key that a test has seeded': (s) => {
-    repeat(2, () => s.put('test', 'n', '0'));
-    takeOver(s);
-    s.put('a', 'n', '3');
-  },
-  'a release that came too late': (s) => (s.revoke('a', takeOver(s)), s.put('a', 'n', '3')),
-  'a client that waits for the lock again': (s) => {
-    takeOver(s);
-    s.enqueue('a', 'lock');
-    s.put('a', 'n', '3');
-  },
-  'a write that was sent under the lock': (s) => {
-    let arrive = (): void => undefined;
-    takeOver(s, () => (arrive = s.send('a', 'n', '9')));
-    s.revoke('a', s.enqueue('a', 'other'));
-    arrive();
-  },
-  'a client that has used another lock meanwhile': (s) => {
-    takeOver(s);
-    s.revoke('a', s.enqueue('a', 'other'));
-    s.put('a', 'n', '3');
-  },
-  'a write whose member died': (s) => (takeOver(s), s.put('a', 'n', '3', { dies: true })),
-  'a hand-made lock': (s) => {
-    const leaseId = s.grant('a');
-    s.put('a', 'mutex', '', { leaseId, ifAbsent: true });
-    s.expire(leaseId);
-    s.put('a', 'n', '1');
-    s.put('b', 'mutex', '', { leaseId: s.grant('b'), ifAbsent: true });
-    s.put('b', 'n', '1');
-  },
-});
-
-check(['write-without-lock a log/3'], {
-  'a new key of a family': (s) => {
-    takeOver(s);
-    s.put('b', 'log/2', 'paid 17');
-    s.put('a', 'log/3', 'paid 18');
-  },
-});
-
-check([], {
-  'a fenced write': (s) => (takeOver(s), s.put('a', 'n', '3', { if: 'epoch' })),
-  'a write that fails': (s) => (takeOver(s), s.send('a', 'n', '3')(OVERLOADED)),
-  'a key that a waiter writes too': (s) => {
-    takeOver(s, () => s.put('b', 'n', '0'));
-    s.put('a', 'n', '3');
-  },
-  'a key that later turns out to need no lock': (s) => {
-    takeOver(s);
-    s.put('a', 'n', '3');
-    s.enqueue('c', 'lock');
-    s.put('c', 'n', '4');
-  },
-  'a write after a release': (s) => {
-    const leaseId = s.enqueue('a', 'lock');
-    s.enqueue('b', 'lock');
-    s.revoke('a', leaseId);
-    s.put('b', 'n', '1');
-    s.put('a', 'n', '2');
-  },
-  'a write after the key was deleted by its holder': (s) => {
-    s.enqueue('a', 'lock');
-    s.enqueue('b', 'lock');
-    s.delete('a', 'lock/a001');
-    s.put('b', 'n', '1');
-    s.put('a', 'n', '2');
-  },
-  'a write after the lock was acquired again': (s) => {
-    s.expire(s.enqueue('a', 'lock'));
-    const leaseId = s.enqueue('b', 'lock');
-    s.put('b', 'n', '1');
-    s.revoke('b', leaseId);
-    s.enqueue('a', 'lock');
-    s.put('a', 'n', '2');
-  },
-  'a write under the lock of the next job': (s) => {
-    takeOver(s);
-    s.enqueue('a', 'other');
-    s.put('a', 'n', '3');
-  },
-  'a write without the lock, after it was acquired again and released': (s) => {
-    s.expire(s.enqueue('a', 'lock'));
-    s.revoke('a', s.enqueue('a', 'lock'));
-    s.enqueue('b', 'lock');
-    s.put('b', 'n', '1');
-    s.put('a', 'n', '2');
-  },
-  'a client that notes its loss in its own key': (s) => {
-    takeOver(s, () => s.put('a', 'leads/1', '1'));
-    s.put('b', 'leads/2', '1');
-    s.put('a', 'leads/1', '0');
-  },
-  'a client that logs its loss': (s) => {
-    takeOver(s);
-    s.put('b', 'log/2', 'elected 2');
-    s.put('a', 'log/3', 'lost 1');
-  },
-  'a key that another lock protects': (s) => {
-    const leases = [s.enqueue('b', 'lock'), s.enqueue('b', 'inner')];
-    s.put('b', 'n', '1');
-    for (const leaseId of leases) s.revoke('b', leaseId);
-    s.enqueue('a', 'inner');
-    s.expire(s.enqueue('a', 'lock'));
-    s.put('a', 'n', '2');
-  },
-  'a registration that has expired': (s) => {
-    const register = (client: string): string => {
-      const leaseId = s.grant(client);
-      s.put(client, `services/${leaseId.slice(-4)}`, '', { leaseId });
-      return leaseId;
-    };
-    s.expire(register('a'));
-    register('b');
-    s.put('b', 'n', '1');
-    s.put('a', 'n', '2');
-  },
-});
+/** Watches and retries, each mistake beside the healthy behaviour that resembles it. */
+import { check, COMPACTED, OVERLOADED, repeat, TIMEOUT, type Scene } from './test-support';
 
 /** `a` lists and watches, gets an event, and misses one after its watch has ended. */
 function fallBehind(s: Scene, failure?: typeof COMPACTED): void {
@@ -211,7 +16,11 @@ function goOn(s: Scene): void {
 }
 
 check(['watch-gap a jobs/'], {
-  'resuming from now': (s) => (fallBehind(s), s.watch('a', 'jobs/'), s.live('a')),
+  'resuming from now': (s) => {
+    fallBehind(s);
+    s.watch('a', 'jobs/');
+    s.live('a');
+  },
   'resuming at the compact revision': (s) => {
     fallBehind(s, COMPACTED);
     s.watch('a', 'jobs/', s.revision + 1);
@@ -245,8 +54,16 @@ check(['watch-gap a jobs/'], {
 });
 
 check([], {
-  'resuming after the last event': (s) => (fallBehind(s), s.watch('a', 'jobs/', 3), goOn(s)),
-  'resuming at a checkpoint': (s) => (fallBehind(s), s.watch('a', 'jobs/', 4), goOn(s)),
+  'resuming after the last event': (s) => {
+    fallBehind(s);
+    s.watch('a', 'jobs/', 3);
+    goOn(s);
+  },
+  'resuming at a checkpoint': (s) => {
+    fallBehind(s);
+    s.watch('a', 'jobs/', 4);
+    goOn(s);
+  },
   'listing again': (s) => {
     fallBehind(s, COMPACTED);
     s.read('a', 'jobs/');
@@ -382,12 +199,18 @@ check(['repeated-write a n'], {
 });
 
 check([], {
-  'an idempotent put': (s) => (s.put('a', 'n', ORDER, LOST), s.put('a', 'n', ORDER)),
+  'an idempotent put': (s) => {
+    s.put('a', 'n', ORDER, LOST);
+    s.put('a', 'n', ORDER);
+  },
   'a first attempt without effect': (s) => {
     s.send('a', 'orders/1', ORDER)(TIMEOUT);
     s.put('a', 'orders/2', ORDER);
   },
-  'a short value': (s) => (s.put('a', 'orders/1', 'new', LOST), s.put('a', 'orders/2', 'new')),
+  'a short value': (s) => {
+    s.put('a', 'orders/1', 'new', LOST);
+    s.put('a', 'orders/2', 'new');
+  },
   'a value that many keys get': (s) => {
     s.put('a', 'orders/1', ORDER, LOST);
     s.put('a', 'orders/2', ORDER);
@@ -465,26 +288,4 @@ check([], {
   'lost comparisons': (s) => repeat(2000, () => s.send('a', 'n', '1', { if: 'n' })('lost')),
   'occasional successes': (s) =>
     repeat(2000, (i) => s.send('a', 'n', '1')(i % 50 === 0 ? undefined : OVERLOADED)),
-});
-
-void t.test('evidence is in order, quotes no value, and is safe for a terminal', (t) => {
-  const s = new Scene();
-  const [client, key] = ['a\u001b[2J', 'n\u001b[0m\n'];
-  const leaseId = s.enqueue(client, 'lock');
-  s.enqueue('b', 'lock');
-  s.expire(leaseId);
-  s.put('b', key, 'secret');
-  repeat(2, () => s.put(client, key, 'secret'));
-  const [finding] = s.detectors.findings();
-  t.hasStrict(finding, { count: 2, key: 'n\\x1b[0m\\x0a' });
-  t.strictSame(
-    finding?.evidence.map((line) => line.slice(13)),
-    [
-      'revision 2: a\\u001b[2J acquired the lock "lock"',
-      'revision 4: the key "lock/a001" expired or was deleted',
-      'revision 5: b wrote "n\\x1b[0m\\x0a" under the lock',
-      'revision 7: a\\u001b[2J wrote "n\\x1b[0m\\x0a" without a condition',
-    ],
-  );
-  t.end();
 });

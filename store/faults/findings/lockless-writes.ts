@@ -22,8 +22,8 @@ const SHAPE_BYTES = 256;
 interface Writer {
   /** The locks that all its unconditional writes relied on; undefined before the first. */
   always?: ReadonlySet<string>;
-  /** The client's last write under each lock. */
-  readonly under: Map<string, Moment & { readonly key: string }>;
+  /** The last write under each lock, and whether an earlier one was of another key. */
+  readonly under: Map<string, Moment & { readonly key: string; readonly isOneOfMany: boolean }>;
 }
 
 type Writers = Map<string, Writer>;
@@ -146,9 +146,10 @@ function note(
   const writer = writers.getOrInsertComputed(client, () => ({ under: new Map() }));
   if (relied !== undefined) writer.always = writer.always?.intersection(relied) ?? relied;
   for (const name of held) {
-    if (writer.under.size < LOCKS_PER_WRITER_MAX || writer.under.has(name)) {
-      writer.under.set(name, write);
-    }
+    const last = writer.under.get(name);
+    if (last === undefined && writer.under.size >= LOCKS_PER_WRITER_MAX) continue;
+    const isOneOfMany = last !== undefined && (last.isOneOfMany || last.key !== write.key);
+    writer.under.set(name, { ...write, isOneOfMany });
   }
 }
 
@@ -166,8 +167,8 @@ function isRefuted(suspect: Suspect): boolean {
 }
 
 /**
- * A write under the lock that shows what the lock is for. For a key it must be another client's,
- * since a client may well note its own loss in its own key.
+ * A write under the lock that shows what the lock is for. It must be another client's, and in a
+ * family one of several, since each client may well note its role in a key of its own.
  */
 function proofOf(suspect: Suspect): Fact | undefined {
   const { entry, ofKey, ofFamily } = suspect;
@@ -176,6 +177,7 @@ function proofOf(suspect: Suspect): Fact | undefined {
   for (const [client, { under }] of [...ofKey, ...(isOfFamily ? ofFamily : [])]) {
     const write = under.get(entry.lock.name);
     if (write === undefined || client === entry.client) continue;
+    if (write.key !== suspect.key && !write.isOneOfMany) continue;
     return { ...write, text: `${client} wrote "${showKey(write.key)}" under the lock` };
   }
   return undefined;

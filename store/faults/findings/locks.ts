@@ -41,7 +41,7 @@ export interface Entry extends Claim {
   readonly leaseId: string;
   /** The pending requests by which its client may release it. */
   readonly releases: Set<number>;
-  /** The entry's client has released it, or may have. */
+  /** The client has released it, or may have. */
   isReleased: boolean;
   held?: Moment;
   deleted?: Moment;

@@ -54,24 +54,29 @@ export class StoreFindings {
     const timeMs = this.#nowMs();
     switch (sighting.kind) {
       case 'request':
-        return this.#onRequest(sighting, timeMs);
+        this.#onRequest(sighting, timeMs);
+        return;
       case 'response':
-        return this.#onResponse(sighting, timeMs);
+        this.#onResponse(sighting, timeMs);
+        return;
       case 'watch-sent': {
         const watch = this.#watches.get(sighting.id);
         if (watch !== undefined) watch.sent = Math.max(watch.sent, sighting.revision);
         return;
       }
       case 'watch-end':
-        return this.#endWatch(sighting.id, sighting.failure, timeMs);
+        this.#endWatch(sighting.id, sighting.failure, timeMs);
+        return;
       case 'change':
         this.#revision = sighting.revision;
-        return this.#detectors.forEach((each) => each.onChange?.({ ...sighting, timeMs }));
+        this.#detectors.forEach((each) => each.onChange?.({ ...sighting, timeMs }));
+        return;
       case 'changes-lost':
         this.#revision = sighting.revision;
-        return this.#detectors.forEach((each) => each.onChangesLost?.());
+        this.#detectors.forEach((each) => each.onChangesLost?.());
+        return;
       default:
-        return assertNever(sighting);
+        assertNever(sighting);
     }
   }
 

@@ -1,4 +1,5 @@
 /** Makes the sightings of imagined clients. */
+import t from 'tap';
 import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
 import { ManualClock } from '../../../base/test-support/manual-clock';
@@ -198,4 +199,24 @@ export class Scene {
 
 function keysCall(operation: Operation, compare: readonly Compare[] = []): SeenCall {
   return { kind: 'keys', txn: { compare, success: [operation], failure: [] } };
+}
+
+type Cases = Record<string, (s: Scene) => void>;
+
+/** Runs each case with a change before its response, and after it. */
+export function check(expected: readonly string[], cases: Cases): void {
+  for (const [name, play] of Object.entries(cases)) {
+    void t.test(`${expected[0]?.split(' ')[0] ?? 'no finding'}: ${name}`, (t) => {
+      for (const first of ['change', 'response'] as const) {
+        const scene = new Scene(first);
+        play(scene);
+        t.strictSame(scene.found(), expected);
+      }
+      t.end();
+    });
+  }
+}
+
+export function repeat(count: number, step: (i: number) => void): void {
+  for (let i = 0; i < count; i++) step(i);
 }

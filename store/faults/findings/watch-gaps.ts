@@ -20,7 +20,7 @@ const STREAMS_MAX = 128;
 const READS_MAX = 1000;
 /** A watch continues a read or a watch only if it follows this soon. */
 const FOLLOWS_MS = 30_000;
-/** A client has gone on when it has sent requests at this many moments, this far apart. */
+/** A client has gone on once it has sent requests at this many moments, this far apart. */
 const GOING_ON = { moments: 3, apartMs: 500 } as const;
 
 /** Up to where a client knows a range, and from what. */
@@ -211,6 +211,13 @@ function basisOf({ reads }: Client, stream: Stream, watch: SeenWatch): Basis | u
 function describe(client: string, stream: Stream, gap: Gap, missed: KeyChange[]): StoreFinding {
   const { basis, timeMs, text } = gap;
   const changes = `${missed.length} ${missed.length === 1 ? 'change' : 'changes'}`;
+  const lines = [
+    basis,
+    ...missed.slice(0, 3).map(({ timeMs, kind, key, revision }) => {
+      return { timeMs, text: `missed the ${kind} of "${showKey(key)}" at revision ${revision}` };
+    }),
+    { timeMs, text: `${text}, and went on without a read` },
+  ];
   return {
     kind: 'watch-gap',
     client,
@@ -221,13 +228,8 @@ function describe(client: string, stream: Stream, gap: Gap, missed: KeyChange[])
       'If that is compacted, read the keys again, and watch from the revision after that read.',
     count: (stream.finding?.count ?? 0) + 1,
     timeMs,
-    evidence: [
-      evidenceLine(basis.timeMs, basis.text),
-      ...missed.slice(0, 3).map((it) => {
-        const what = `the ${it.kind} of "${showKey(it.key)}" at revision ${it.revision}`;
-        return evidenceLine(it.timeMs, `missed ${what}`);
-      }),
-      evidenceLine(timeMs, `${text}, and went on without a read`),
-    ],
+    evidence: lines
+      .toSorted((a, b) => a.timeMs - b.timeMs)
+      .map((line) => evidenceLine(line.timeMs, line.text)),
   };
 }
