@@ -219,7 +219,14 @@ export class Run {
   async #judge(): Promise<Verdict | undefined> {
     const { stage, plan } = this.#options;
     await this.#load?.stop();
-    const verdict = await judgeRound(this.#judging);
+    let verdict = await judgeRound(this.#judging);
+    if (verdict !== undefined && verdict.kind !== 'check') {
+      // Further requests can withdraw a finding, as by showing that a key needs no lock.
+      this.#startLoad();
+      await this.#wait(CALM_MS);
+      await this.#load?.stop();
+      verdict = await judgeRound(this.#judging);
+    }
     const outcome = plan.check === undefined ? 'no finding' : 'passed';
     if (verdict === undefined) stage.timeline.event('check', outcome);
     return verdict;
