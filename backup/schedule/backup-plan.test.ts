@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import t from 'tap';
 import { SETTINGS_FILE } from '../../setup/data-dir/settings-file';
 import { planBackups, type BackupPlan } from './backup-plan';
+import { describeBackupFailure, whyUnwritable } from './unwritable';
 
 const HOUR = 3_600_000;
 
@@ -116,3 +117,20 @@ t.test('flags that cannot be stored are in force, and are stored later', (t) => 
   t.same(start(dataDir).schedule, plan.schedule);
   t.end();
 });
+
+t.test(
+  'a directory is judged by its nearest existing parent, and a failure has its remedy',
+  async (t) => {
+    const root = t.testdir({ file: '' });
+    t.equal(await whyUnwritable(join(root, 'new', 'backups')), undefined);
+    t.strictSame(readdirSync(root), ['file'], 'nothing is created');
+    for (const path of ['file', 'file/backups']) {
+      t.match(await whyUnwritable(join(root, path)), { code: 'ENOTDIR' });
+    }
+    const describe = (code: string) =>
+      describeBackupFailure(Object.assign(new Error(code), { code }), '/my b');
+    t.match(describe('EACCES'), /^EACCES.* install -d -m 700 -o \w+ '\/my b'/);
+    t.match(describe('EROFS'), /^EROFS.*ReadWritePaths=/);
+    t.equal(describe('ENOSPC'), 'ENOSPC');
+  },
+);

@@ -73,7 +73,7 @@ function setUp(t: Test, keep = 2) {
       }),
     names: () => readdirSync(directory).sort(),
     setClock: (byMs: number) => void (offsetMs += byMs),
-    start(files?: BackupSchedulerOptions['files']) {
+    start(files?: BackupSchedulerOptions['files'], more?: Partial<BackupSchedulerOptions>) {
       stop = new AbortController();
       isBusy = true;
       ended = new BackupScheduler({
@@ -82,6 +82,7 @@ function setUp(t: Test, keep = 2) {
         clock,
         log: (level, line) => bench.lines.push(`${level} ${line}`),
         onStatus: (status) => (bench.status = status),
+        ...more,
       }).run(stop.signal);
       return idle();
     },
@@ -323,11 +324,24 @@ t.test('an unusable directory is reported until it is repaired', async (t) => {
   const bench = setUp(t);
   writeFileSync(join(bench.directory, '..'), '');
   await bench.start();
-  t.match(bench.status, { failure: { message: /ENOTDIR/ }, failuresTotal: 1 });
+  t.match(bench.status, { failure: { message: /ENOTDIR.*Move the file/ }, failuresTotal: 1 });
   rmSync(join(bench.directory, '..'));
   await bench.pass(5_000);
   t.same([bench.names(), bench.status?.failure], [[named('120005')], null]);
 });
+
+t.test(
+  'a directory that seems unwritable gets one backup at the start, though none is due',
+  async (t) => {
+    const bench = setUp(t);
+    for (const seems of [false, false, true]) {
+      await bench.start(undefined, { seemsUnwritable: () => Promise.resolve(seems) });
+      await bench.pass(MINUTE);
+      await bench.stop();
+    }
+    t.same(bench.names(), [named('120000'), named('120200')]);
+  },
+);
 
 t.test('a failed deletion is reported, and does not repeat the backup', async (t) => {
   const bench = setUp(t);

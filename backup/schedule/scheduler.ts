@@ -12,10 +12,13 @@ import { delay, type Clock } from '../../base/ports/clock';
 import type { BackupDirectory } from './backup-directory';
 import type { BackupSchedule } from '../../setup/settings/backup-options';
 import type { BackupStatus } from './status';
+import { describeBackupFailure } from './unwritable';
 
 export interface BackupSchedulerOptions {
   readonly schedule: BackupSchedule;
   readonly files: Pick<BackupDirectory, 'list' | 'save' | 'prune'>;
+  /** If so at the start, a backup is due at once, so that its failure does not wait for hours. */
+  readonly seemsUnwritable?: () => Promise<boolean>;
   readonly clock: Clock;
   readonly log: (level: 'info' | 'warn' | 'error', line: string) => void;
   /** Called at the start and after each change. */
@@ -34,6 +37,7 @@ export class BackupScheduler {
   #status: BackupStatus;
   /** Whether the backups of earlier runs were found. */
   #hasListed = false;
+  #seemsUnwritable = false;
 
   constructor(options: BackupSchedulerOptions) {
     this.#options = options;
@@ -52,15 +56,17 @@ export class BackupScheduler {
         await this.#step(signal);
         failures = 0;
       } catch (error) {
-        this.#fail(describeFailure(error), signal);
+        this.#fail(describeBackupFailure(error, schedule.directory), signal);
         await delay(clock, backoff(retryMs, failures++), signal);
       }
     }
   }
 
   async #step(signal: AbortSignal): Promise<void> {
-    const { clock, files } = this.#options;
+    const { clock, files, seemsUnwritable } = this.#options;
     if (!this.#hasListed) {
+      if (seemsUnwritable)
+        this.#seemsUnwritable = await this.#reportingStall(seemsUnwritable(), signal);
       const backups = await this.#reportingStall(files.list(clock.wallMs()), signal);
       this.#hasListed = true;
       this.#update({ latest: backups.at(-1) ?? null, failure: null });
@@ -73,7 +79,7 @@ export class BackupScheduler {
 
   #msUntilDue(): number {
     const { latest } = this.#status;
-    if (latest === null) return 0;
+    if (latest === null || this.#seemsUnwritable) return 0;
     const ageMs = this.#options.clock.wallMs() - Date.parse(latest.time);
     // A negative age means that the clock was set back, by any amount.
     return ageMs < 0 ? 0 : this.#options.schedule.intervalMs - ageMs;
@@ -82,6 +88,7 @@ export class BackupScheduler {
   async #backUp(signal: AbortSignal): Promise<void> {
     const { clock, files, schedule, log } = this.#options;
     const latest = await files.save(clock.wallMs(), signal);
+    this.#seemsUnwritable = false;
     log('info', `backup saved: ${latest.file} (${latest.bytes} bytes)`);
     // The backup counts even if the deletion fails; retrying both would fill the directory.
     this.#status = { ...this.#status, latest };

@@ -18,9 +18,13 @@ import { BackupDirectory, type BackupDirectoryOptions } from './backup-directory
 import type { BackupPlan } from './backup-plan';
 import { leavingRoom } from './leave-room';
 import { BackupScheduler, type BackupSchedulerOptions } from './scheduler';
+import { whyUnwritable } from './unwritable';
 
 /** What the schedule needs in every command. */
-export interface ScheduleOptions extends Omit<BackupSchedulerOptions, 'files' | 'schedule'> {
+export interface ScheduleOptions extends Omit<
+  BackupSchedulerOptions,
+  'files' | 'schedule' | 'seemsUnwritable'
+> {
   /** A plan that has a schedule. */
   readonly plan: BackupPlan;
 }
@@ -131,6 +135,7 @@ function runScheduler(
   const scheduler = new BackupScheduler({
     schedule,
     files,
+    seemsUnwritable: async () => (await whyUnwritable(schedule.directory)) !== undefined,
     clock,
     log,
     onStatus: (status) => {

@@ -11,6 +11,7 @@ import { createKvClient } from '../../store/wire';
 import { apiFileSummary } from '../api-file-summary';
 import { planBackups } from '../../backup/schedule/backup-plan';
 import { startPlannedBackups } from '../../backup/schedule/start-planned';
+import { describeBackupFailure, whyUnwritable } from '../../backup/schedule/unwritable';
 import { reachable } from '../../setup/settings/cluster-options';
 import { checkProcessOptions, takeDirectory } from '../preparation';
 import type { RememberSettings } from '../../setup/data-dir/settings-file';
@@ -70,6 +71,8 @@ async function assemble(
   const undoSettings = remember(warn);
   const options = { ...given.options, backupDir: plan.schedule?.directory };
   for (const line of [plan.summary, ...apiFileSummary(options)]) context.logger.info(line);
+  // Not awaited, since the volume may hang.
+  if (options.backupDir !== undefined) void reportUnwritable(options.backupDir, context);
   const machine = { ...given, options, directoryId: held.id };
   const { supervisor, ended } = supervise(held, context, defer);
   const start = async (spec: ChildSpec): Promise<string> => {
@@ -129,6 +132,13 @@ function supervise(
   defer(() => supervisor.stop('replica', REPLICA_GRACE_MS));
   defer(() => supervisor.stop('apiserver', API_GRACE_MS));
   return { supervisor, ended };
+}
+
+/** The schedule itself begins only once there is a quorum, which may take long. */
+async function reportUnwritable(directory: string, { logger }: ServiceContext): Promise<void> {
+  const error = await whyUnwritable(directory);
+  if (error === undefined) return;
+  logger.error(`cannot write backups to ${directory}: ${describeBackupFailure(error, directory)}`);
 }
 
 function noteStarted(paths: DataPaths): void {

@@ -128,12 +128,16 @@ t.test('each machine takes its own backups, and status shows them all', { skip }
   writeFileSync(join(root, 'blocked'), '');
   hosts.start('10.0.0.1', serve('a', 'backups'));
   hosts.start('10.0.0.2', serve('b', '../blocked'));
+  await hosts.logged(
+    '10.0.0.2',
+    /ERROR .*cannot write backups to .*blocked: ENOTDIR.*Move the file/,
+  );
   await hosts.logged('10.0.0.1', /backup saved/);
   await hosts.powerOff('10.0.0.2');
   hosts.start('10.0.0.2', 'keelson serve --data-dir ../admin/prod/bundles/b');
   await hosts.logged('10.0.0.2', /Scheduled backups: every 1h to .*blocked/);
   await hosts.logged('10.0.0.2', /ERROR .*backup to .* failed/);
   const status = await hosts.run('admin', 'keelson status --data-dir prod');
-  t.match(status, /^Backups of a: latest is .*keelson-[0-9a-f]{16}-a-\d{8}T/m);
+  t.match(status, /^Backups of a: latest is .*keelson-[0-9a-f]{16}-a-\d{8}T.*, \w+ old$/m);
   t.match(status, /^Backups of b: FAILED .*ENOTDIR/m);
 });
