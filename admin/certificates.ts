@@ -4,6 +4,7 @@ import { readdirSync } from 'node:fs';
 import { SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { CommandError } from '../base/failure';
+import { lockDirectory } from '../base/node';
 import { readUpFile } from '../setup/connect/up-file';
 import {
   dataPaths,
@@ -12,6 +13,7 @@ import {
   type DataPaths,
 } from '../setup/data-dir/data-directory';
 import { replaceKubeconfigCredentials } from '../setup/data-dir/kubeconfig';
+import { atOwnPath } from '../setup/data-dir/own-directories';
 import { checkAuthorities, issueCredentials } from '../setup/machines/admin-directory';
 import { writeScrapeCredentials } from '../setup/monitoring/folder';
 import type { IssuerOptions } from '../setup/pki/issuer';
@@ -74,6 +76,15 @@ export async function updateCredentials(
   });
   writeScrapeCredentials(paths);
   return issued;
+}
+
+/** Runs a change of the CAs or the names. Throws if another one is running. */
+export async function withCertificatesLock<T>(paths: DataPaths, run: () => Promise<T>): Promise<T> {
+  const lock = await atOwnPath(paths.pki, lockDirectory);
+  if ('heldBy' in lock) {
+    throw new CommandError(`Another keelson certs command is running in ${paths.root}.`);
+  }
+  return run().finally(() => lock.release());
 }
 
 /** `DNS:a` gives `a`, and `IP Address:0:0:0:0:0:0:0:1` gives `::1`. */

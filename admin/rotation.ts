@@ -3,14 +3,13 @@
  * files of the data directory, and is safe once every process has loaded those of the step before.
  */
 import { CommandError } from '../base/failure';
-import { lockDirectory } from '../base/node';
 import {
   dataPaths,
   requireClusterFile,
   type ClusterFile,
   type DataPaths,
 } from '../setup/data-dir/data-directory';
-import { atOwnPath, withOwnDirectory } from '../setup/data-dir/own-directories';
+import { withOwnDirectory } from '../setup/data-dir/own-directories';
 import { checkAuthorities } from '../setup/machines/admin-directory';
 import { pkiPaths } from '../setup/pki/pki';
 import { checkNextKeys, rotateSigners } from '../setup/pki/rotation-files';
@@ -22,7 +21,7 @@ import {
   type RotationStep,
 } from '../setup/pki/rotation-state';
 import { checkCertificates, isBehind, type CheckOptions } from './certificate-check';
-import { updateCredentials } from './certificates';
+import { updateCredentials, withCertificatesLock } from './certificates';
 
 export interface RotateOptions extends CheckOptions {
   /** Skips the check that the previous step has reached every process. */
@@ -48,11 +47,7 @@ async function rotateIn(
 ): Promise<ClusterFile> {
   const cluster = requireClusterFile(paths);
   if (cluster.machines !== undefined) await checkAuthorities(paths, cluster, nowMs);
-  const lock = await atOwnPath(paths.pki, lockDirectory);
-  if ('heldBy' in lock) {
-    throw new CommandError(`Another keelson certs rotate is running in ${paths.root}.`);
-  }
-  try {
+  return withCertificatesLock(paths, async () => {
     const state = readRotationState(paths.pki);
     if (state?.step !== step) {
       if (step !== nextStep(state)) throw outOfOrder(step, state);
@@ -66,9 +61,7 @@ async function rotateIn(
     await updateCredentials(paths, cluster, { nowMs });
     writeRotationState(paths.pki, { step, isComplete: true });
     return cluster;
-  } finally {
-    await lock.release();
-  }
+  });
 }
 
 function outOfOrder(step: RotationStep, state: RotationState | undefined): CommandError {

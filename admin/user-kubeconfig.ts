@@ -3,16 +3,18 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { CommandError } from '../base/failure';
 import { certificateEndMs, issueCertificate } from '../base/node';
-import { rejectBundle } from '../setup/machines/admin-directory';
+import { bundleDirectory, rejectBundle } from '../setup/machines/admin-directory';
+import { apiAddressOf } from '../setup/machines/plan';
 import { readUpFile } from '../setup/connect/up-file';
 import {
   dataPaths,
   readOptionalFile,
   requireClusterFile,
+  type ClusterFile,
   type DataPaths,
 } from '../setup/data-dir/data-directory';
 import { serverOfKubeconfig } from '../setup/data-dir/kubeconfig';
-import { renderKubeconfig } from '../setup/data-dir/kubeconfig-text';
+import { renderKubeconfig, type KubeconfigOptions } from '../setup/data-dir/kubeconfig-text';
 import { loadAuthority } from '../setup/pki/authority';
 import { pkiPaths, readPem } from '../setup/pki/pki';
 import { ADMIN_PROFILE, userProfile } from '../setup/pki/profiles';
@@ -23,7 +25,7 @@ export interface UserRequest {
   readonly user: string;
   readonly groups: readonly string[];
   readonly validMs: number;
-  /** An https URL. Default: that of the administrator's kubeconfig. */
+  /** An https URL. Default: as in the administrator's kubeconfig. */
   readonly server?: string | undefined;
   readonly nowMs: number;
 }
@@ -31,9 +33,12 @@ export interface UserRequest {
 /** A kubeconfig, which holds a private key. */
 export interface UserKubeconfig {
   readonly text: string;
-  readonly server: string;
+  /** The first is the current one. */
+  readonly contexts: Contexts;
   readonly expires: Date;
 }
+
+type Contexts = KubeconfigOptions['contexts'];
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -42,10 +47,10 @@ export async function issueUserKubeconfig(request: UserRequest): Promise<UserKub
   const { user, groups, validMs, nowMs } = request;
   checkNames(user, groups);
   const paths = dataPaths(request.dataDir);
-  rejectBundle(paths, requireClusterFile(paths));
-  const { apiAuthority, apiServer } = pkiPaths(paths.pki);
-  const server = request.server ?? adminServer(paths);
-  checkServer(server, readOptionalFile(apiServer.certificate));
+  const cluster = requireClusterFile(paths);
+  rejectBundle(paths, cluster);
+  const { apiAuthority } = pkiPaths(paths.pki);
+  const contexts = contextsOf(request, paths, cluster);
   // During a rotation the file has two CAs, and the client must trust both.
   const authority = readPem(apiAuthority.certificate);
   const signer = await loadAuthority(apiAuthority, {
@@ -60,10 +65,9 @@ export async function issueUserKubeconfig(request: UserRequest): Promise<UserKub
   }
   const profile = { ...userProfile(user, groups), validDays: validMs / DAY_MS, nowMs };
   const pair = await issueCertificate(signer.pair, profile);
-  const contexts = [{ name: `${user}@keelson`, server }];
   return {
     text: renderKubeconfig({ ...pair, authority, user, contexts }),
-    server,
+    contexts,
     expires: new Date(certificateEndMs(pair.certificate)),
   };
 }
@@ -91,6 +95,26 @@ function checkNames(user: string, groups: readonly string[]): void {
   );
 }
 
+/** kubectl does not fail over, so without one address for all, each machine gets a context. */
+function contextsOf(
+  { user, server }: UserRequest,
+  paths: DataPaths,
+  cluster: ClusterFile,
+): Contexts {
+  const { machines, members } = cluster;
+  const only = (url: string): Contexts => [{ name: `${user}@keelson`, server: url }];
+  if (server === undefined && machines !== undefined) {
+    if (machines.loadBalancer !== undefined) return only(`https://${machines.loadBalancer}`);
+    return members.map((member) => ({
+      name: `${user}@${member.name}`,
+      server: `https://${apiAddressOf(member)}`,
+    }));
+  }
+  const url = server ?? adminServer(paths);
+  checkServer(url, paths, cluster);
+  return only(url);
+}
+
 function adminServer(paths: DataPaths): string {
   const file = readUpFile(paths.up)?.kubeconfig ?? paths.kubeconfig;
   const server = serverOfKubeconfig(readOptionalFile(file) ?? '');
@@ -100,19 +124,26 @@ function adminServer(paths: DataPaths): string {
   );
 }
 
-/** The directory of `keelson init` has no serving certificate. */
-function checkServer(server: string, serving: string | undefined): void {
+function checkServer(server: string, paths: DataPaths, { machines, members }: ClusterFile): void {
   const url = URL.parse(server);
   if (url?.protocol !== 'https:') {
     throw new CommandError(`--server must be a URL such as https://host:6443, got "${server}".`);
   }
-  if (serving === undefined) return;
+  const roots = machines
+    ? members.map(({ name }) => bundleDirectory(paths.root, name))
+    : [paths.root];
+  const serving = roots.flatMap(
+    (root) => readOptionalFile(pkiPaths(dataPaths(root).pki).apiServer.certificate) ?? [],
+  );
   const host = url.hostname.replace(/^\[|\]$/g, '');
-  const certificate = new X509Certificate(serving);
-  const match = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
-  if (match !== undefined) return;
+  const matches = serving
+    .map((pem) => new X509Certificate(pem))
+    .map((each) => (isIP(host) === 0 ? each.checkHost(host) : each.checkIP(host)));
+  if (matches.length === 0 || matches.some((match) => match !== undefined)) return;
+  const remedy = machines
+    ? `Add it with keelson certs add-name ${url.host}`
+    : `Restart keelson up with --tls-san ${host}`;
   throw new CommandError(
-    `The API's certificate does not name ${host}, so clients would reject it. Restart ` +
-      `keelson up with --tls-san ${host}.`,
+    `The API's certificate does not name ${host}, so clients would reject it. ${remedy}.`,
   );
 }

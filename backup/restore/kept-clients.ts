@@ -1,4 +1,5 @@
 /** What a restore takes over from the old data directory, so that the API's clients go on. */
+import { basename, join } from 'node:path';
 import { CommandError } from '../../base/failure';
 import {
   dataPaths,
@@ -11,21 +12,26 @@ import {
 } from '../../setup/data-dir/data-directory';
 import { ensureGitIgnore } from '../../setup/data-dir/git-ignore';
 import { SETTINGS_FILE } from '../../setup/data-dir/settings-file';
+import { rejectBundle } from '../../setup/machines/admin-directory';
 import { loadAuthority } from '../../setup/pki/authority';
-import { pkiPaths } from '../../setup/pki/pki';
+import { pkiPaths, type PkiPaths } from '../../setup/pki/pki';
 import { readRotationState } from '../../setup/pki/rotation-state';
 import { readKeptSettings } from './kept-settings';
 
-/** An old cluster, read and checked. */
-export interface KeptClients extends Pick<ClusterFile, 'ports'> {
+/** The keys of an old cluster, read and checked. */
+export interface KeptCredentials {
+  readonly warnings: readonly string[];
+  /** Writes them into a new directory. */
+  writeTo(paths: DataPaths): void;
+}
+
+/** An old cluster of `keelson up`. `writeTo` writes its settings too. */
+export interface KeptClients extends KeptCredentials, Pick<ClusterFile, 'ports'> {
   /** 0 if the old directory does not tell. */
   readonly memberCount: number;
   readonly notes: readonly string[];
-  readonly warnings: readonly string[];
   /** Whether a setting names a file that is missing. */
   readonly lacksFiles: boolean;
-  /** Writes the credentials and the settings into a new directory. */
-  writeTo(paths: DataPaths): void;
 }
 
 /** Needs only `pki/`, and changes nothing. The store's CA is not kept, so no old member gets in. */
@@ -33,23 +39,14 @@ export async function readKeptClients(directory: string, nowMs: number): Promise
   const old = dataPaths(directory);
   const cluster = readClusterFile(old);
   if (cluster?.machines !== undefined) {
+    rejectBundle(old, cluster);
+    const members = cluster.members.map(({ name, address }) => `${name}=${address}`).join();
     throw new CommandError(
-      `${old.root} belongs to a cluster on several machines. --keep-clients needs a directory ` +
-        'of keelson up, because a removed machine still has the key that signs tokens.',
+      `${old.root} belongs to a cluster on several machines, so --keep-clients needs --members. ` +
+        `For the same machines, add --members ${members}`,
     );
   }
-  const texts = credentialFiles(old).map((file) => {
-    const text = readOptionalFile(file);
-    if (text !== undefined) return text;
-    throw new CommandError(
-      `Cannot keep the clients: ${file} is missing. Put it back, or omit --keep-clients and ` +
-        'give them new credentials.',
-    );
-  });
-  const { apiAuthority, frontProxyAuthority } = pkiPaths(old.pki);
-  for (const authority of [apiAuthority, frontProxyAuthority]) {
-    await loadAuthority(authority, { commonName: '', nowMs, untilMs: nowMs });
-  }
+  const credentials = await readCredentials(old, ['apiAuthority', 'frontProxyAuthority'], nowMs);
   const settings = readKeptSettings(old.root, cluster?.directory);
   const unknown =
     `${old.root} has no cluster.json, so the ports that keelson chose are not kept. If it also ` +
@@ -59,25 +56,44 @@ export async function readKeptClients(directory: string, nowMs: number): Promise
     ...(cluster?.ports && { ports: cluster.ports }),
     notes: settings.notes,
     lacksFiles: settings.lacksFiles,
-    warnings: [...rotationWarnings(old), ...settings.warnings, ...(cluster ? [] : [unknown])],
+    warnings: [...credentials.warnings, ...settings.warnings, ...(cluster ? [] : [unknown])],
     writeTo: (paths) => {
       ensureGitIgnore(paths, { members: [] });
-      makePrivateDirectory(paths.pki);
-      for (const [index, file] of credentialFiles(paths).entries()) {
-        writePrivateFile(file, texts[index] as string);
-      }
+      credentials.writeTo(paths);
       settings.writeTo(paths.root);
     },
   };
 }
 
-function credentialFiles({ pki }: DataPaths): readonly string[] {
-  const { apiAuthority, frontProxyAuthority, serviceAccounts } = pkiPaths(pki);
-  return [
-    ...[apiAuthority, frontProxyAuthority].flatMap(({ certificate, key }) => [certificate, key]),
-    serviceAccounts.signingKey,
-    serviceAccounts.publicKeys,
-  ];
+/** Reads and checks these CAs, and the service account keys. */
+export async function readCredentials(
+  old: DataPaths,
+  authorities: readonly Extract<keyof PkiPaths, `${string}Authority`>[],
+  nowMs: number,
+): Promise<KeptCredentials> {
+  const pki = pkiPaths(old.pki);
+  const files = [
+    ...authorities.flatMap((name) => [pki[name].certificate, pki[name].key]),
+    pki.serviceAccounts.signingKey,
+    pki.serviceAccounts.publicKeys,
+  ].map((file) => {
+    const text = readOptionalFile(file);
+    if (text !== undefined) return { name: basename(file), text };
+    throw new CommandError(
+      `Cannot keep the clients: ${file} is missing. Put it back, or omit --keep-clients and ` +
+        'give them new credentials.',
+    );
+  });
+  for (const name of authorities) {
+    await loadAuthority(pki[name], { commonName: '', nowMs, untilMs: nowMs });
+  }
+  return {
+    warnings: rotationWarnings(old),
+    writeTo: (paths) => {
+      makePrivateDirectory(paths.pki);
+      for (const { name, text } of files) writePrivateFile(join(paths.pki, name), text);
+    },
+  };
 }
 
 function rotationWarnings({ pki }: DataPaths): readonly string[] {

@@ -8,12 +8,12 @@ import { randomHexId } from '../../base/encoding/hex-id';
 import { hasCode } from '../../base/error';
 import { CommandError } from '../../base/failure';
 import { RealClock, realCredentials, systemRandom } from '../../base/node';
-import type { Random } from '../../base/ports/random';
 import { createLog } from '../../raft';
 import type { RevisionSettings } from '../../store/first-revision';
 import { walOptions } from '../state/offline-member';
 import type { OnProgress } from '../file/progress';
 import {
+  clusterIdOf,
   planRestore,
   restoreState,
   type NewCluster,
@@ -21,6 +21,7 @@ import {
   type RestorePlan,
 } from '../state/restore';
 import { deferLog, markProvisional } from '../../store/replica';
+import { restoreRecordOf } from '../../store/replica/withdrawal/records';
 import { LOOPBACK } from '../../setup/settings/cluster-options';
 import { buildDirectory } from '../../setup/data-dir/build-directory';
 import {
@@ -43,6 +44,7 @@ import { withKeelsonSnapshot, type ConvertOptions, type SnapshotSource } from '.
 import { bundleDirectory, createAdminDirectory } from '../../setup/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../../setup/machines/plan';
 import { readKeptClients, type KeptClients } from './kept-clients';
+import { addressWarnings, readKeptMachines, withOldNames, withSavedCluster } from './kept-machines';
 import { withMemberSnapshot } from '../save/member-snapshot';
 import { withNewStorage, withStoppedMember } from '../offline/open-member';
 import { replicasFor } from './replica-count';
@@ -59,7 +61,7 @@ export interface RestoreSettings extends RevisionSettings {
 export interface RestoreOptions extends RestoreSettings, Partial<MachinesOptions> {
   /** The number of replicas of a local cluster; unused with `members`. Default: as before. */
   readonly replicas?: number | undefined;
-  /** The data directory of `keelson up` whose API credentials and settings are to stay. */
+  /** The old directory of `keelson up`, or with `members` of `init`, whose clients are to stay. */
   readonly keepClients?: string;
 }
 
@@ -71,7 +73,8 @@ export interface Restored extends RestoredState, Pick<SnapshotSource, 'isFromEtc
   readonly revision: number;
 }
 
-type MemberIds = Pick<EtcdIdentity, 'clusterId' | 'memberId' | 'members'>;
+type MemberIds = Pick<EtcdIdentity, 'clusterId' | 'memberId' | 'members'> &
+  Pick<ReturnType<NewCluster['identify']>, 'addedRole'>;
 
 /** A member that is to be restored. */
 export interface NewMember extends NewCluster {
@@ -82,45 +85,76 @@ export interface NewMember extends NewCluster {
   readonly isProvisional?: boolean;
 }
 
+/** A restored cluster, and what its user must know of the kept settings. */
+type RestoredCluster = Restored &
+  Pick<KeptClients, 'notes' | 'lacksFiles'> & { readonly cluster: ClusterFile };
+
 /** Restores a file into a directory that is empty or not there. */
 export async function restoreCluster(
   path: string,
   options: RestoreOptions,
   onProgress?: OnProgress,
-): Promise<
-  Restored & Pick<KeptClients, 'notes' | 'lacksFiles'> & { readonly cluster: ClusterFile }
-> {
-  const { root } = dataPaths(options.dataDir);
-  const { keepClients } = options;
+): Promise<RestoredCluster> {
+  const { members, apiPort, tlsSan, loadBalancer } = options;
+  const settings = { path, ...options, tokenSeed: realCredentials().makeSecret(), onProgress };
+  if (members !== undefined) return restoreOnMachines({ ...settings, members });
+  if ((apiPort ?? tlsSan ?? loadBalancer) === undefined) return restoreLocally(settings);
+  throw new CommandError('--api-port, --load-balancer and --tls-san require --members.');
+}
+
+type ClusterSettings = RestoreOptions & Parameters<typeof restoreInto>[1];
+
+async function restoreLocally(options: ClusterSettings): Promise<RestoredCluster> {
+  const { dataDir, keepClients, onProgress } = options;
   const kept =
     keepClients === undefined
       ? undefined
       : await readKeptClients(keepClients, new RealClock().wallMs());
-  const { random } = systemRandom();
-  const onMachines = plannedMachines(options, random);
-  const isLocal = onMachines === undefined;
-  const tokenSeed = realCredentials().makeSecret();
-  const settings = { path, ...options, tokenSeed, onProgress };
-  const restored = await restoreInto(root, settings, async (building, plan, source) => {
-    const replicas = async (): Promise<number> =>
+  const { root } = dataPaths(dataDir);
+  const restored = await restoreInto(root, options, async (building, plan, source) => {
+    const replicas =
       options.replicas ?? replicasFor(kept?.memberCount || (await source.countMembers()));
     const cluster = {
-      ...asStarted(onMachines ?? (await newCluster(await replicas(), LOOPBACK, random))),
+      ...asStarted(await newCluster(replicas, LOOPBACK, systemRandom().random)),
       ...(kept?.ports && { ports: kept.ports }),
     };
     kept?.writeTo(building);
-    if (isLocal) writeClusterFile(building, cluster);
-    else await createAdminDirectory(building, cluster, new RealClock().wallMs());
+    writeClusterFile(building, cluster);
     let state: RestoredState | undefined;
     for (const { memberId, name } of cluster.members) {
-      const parent = isLocal ? building : dataPaths(bundleDirectory(building.root, name));
-      const member = knownMember({ ...cluster, memberId, name }, parent.member(name));
-      state = await writeMember(member, plan, isLocal ? 'now' : 'deferred', onProgress);
+      const member = knownMember({ ...cluster, memberId, name }, building.member(name));
+      state = await writeMember(member, plan, 'now', onProgress);
     }
     return { ...(state as RestoredState), cluster };
   });
   const warnings = [...restored.warnings, ...(kept?.warnings ?? [])];
   return { ...restored, notes: kept?.notes ?? [], lacksFiles: kept?.lacksFiles === true, warnings };
+}
+
+async function restoreOnMachines(
+  options: ClusterSettings & MachinesOptions,
+): Promise<RestoredCluster> {
+  const { dataDir, keepClients, onProgress } = options;
+  const nowMs = new RealClock().wallMs();
+  const kept = keepClients === undefined ? undefined : await readKeptMachines(keepClients, nowMs);
+  const clusterId = randomHexId(systemRandom().random);
+  const planned = planCluster(clusterId, kept ? withOldNames(options, kept.old) : options);
+  const restored = await restoreInto(dataPaths(dataDir).root, options, async (building, plan) => {
+    const predecessors = kept && withSavedCluster(kept.predecessors, clusterIdOf(plan));
+    const addedRole = predecessors && restoreRecordOf(clusterId, predecessors);
+    const cluster = { ...asStarted(planned), ...(predecessors && { predecessors }) };
+    kept?.writeTo(building);
+    await createAdminDirectory(building, cluster, nowMs);
+    let state: RestoredState | undefined;
+    for (const { memberId, name } of cluster.members) {
+      const directory = dataPaths(bundleDirectory(building.root, name)).member(name);
+      const member = knownMember({ ...cluster, memberId, name, addedRole }, directory);
+      state = await writeMember(member, plan, 'deferred', onProgress);
+    }
+    return { ...(state as RestoredState), cluster };
+  });
+  const ofKept = kept ? [...kept.warnings, ...addressWarnings(kept.old, planned)] : [];
+  return { ...restored, notes: [], lacksFiles: false, warnings: [...restored.warnings, ...ofKept] };
 }
 
 /**
@@ -253,14 +287,6 @@ export function writeMember(
     writeMemberFile(directory, { clusterId, memberId, name });
     return state;
   });
-}
-
-/** Undefined for a local cluster. */
-function plannedMachines(options: RestoreOptions, random: Random): ClusterFile | undefined {
-  const { members, apiPort, tlsSan, loadBalancer } = options;
-  if (members !== undefined) return planCluster(randomHexId(random), { ...options, members });
-  if ((apiPort ?? tlsSan ?? loadBalancer) === undefined) return undefined;
-  throw new CommandError('--api-port, --load-balancer and --tls-san require --members.');
 }
 
 /** Restored members have their logs: an empty directory from now on is lost data (R66). */

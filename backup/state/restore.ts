@@ -83,6 +83,12 @@ function summaryOf({ header }: StreamedSnapshot): Pick<ForeignSnapshot, 'revisio
   return { revision: applied.revision, keys };
 }
 
+/** The cluster that a snapshot is of. Undefined for another store's. */
+export function clusterIdOf({ snapshot }: RestorePlan): string | undefined {
+  if (snapshot instanceof ForeignSnapshot) return undefined;
+  return decodeSnapshotHeader('a snapshot', snapshot.header).clusterId;
+}
+
 async function verifiedFile(path: string, onProgress?: OnProgress): Promise<StreamedSnapshot> {
   const file = await openSnapshotFile(path);
   const digest = await verifiedDigest(file, onProgress);
@@ -102,8 +108,8 @@ export async function restoreState(
   const restore = await (snapshot instanceof ForeignSnapshot
     ? restoreForeign(snapshot, options, onBytes)
     : restoreStream(snapshot, options, onBytes));
-  const { clusterId, members } = identify();
-  const position = (await restore.finish({ clusterId, members })) as SnapshotMeta;
+  const { clusterId, members, addedRole } = identify();
+  const position = (await restore.finish({ clusterId, members, addedRole })) as SnapshotMeta;
   const store = await StateStore.open({ engine, clusterId });
   const { keyValues } = await store.ranges.list(REGISTRY, { limit: 1 });
   return {

@@ -10,6 +10,8 @@ export interface MetricsPortsOptions {
   /** An address beside those of `ports`, without TLS. */
   readonly plain: string | undefined;
   readonly ports: MemberNetwork;
+  /** Opens the port of a machine's bundle. */
+  readonly ofMachine?: ((start: StartListener) => Promise<void>) | undefined;
   readonly connections: ConnectionLimit;
   readonly logger?: FaultLogger;
 }
@@ -53,6 +55,7 @@ export class MetricsPorts {
     };
     const own = plain === undefined ? undefined : await start(plain);
     const [first] = (await ports.serveMetrics?.(start)) ?? [];
+    await this.#options.ofMachine?.(start);
     return own?.address ?? first;
   }
 }

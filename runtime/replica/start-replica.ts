@@ -31,6 +31,7 @@ import { EtcdFace, type LoginOptions } from './etcd-api';
 import { attachHarness } from './harness';
 import { historyOf, UNDELETE_KEPT_MS } from '../../setup/settings/history';
 import { joinLoginOf } from '../../setup/settings/join-login';
+import { serveMachineMetrics } from './machine-metrics';
 import { membershipOf, type IdentityOptions, type Membership } from './member-identity';
 import { sharedPort, type MemberNetwork } from './member-network';
 import { MetricsPorts, tryMetricsPorts } from './metrics-ports';
@@ -141,7 +142,13 @@ async function assemble(
   const metricsOptions = { plain: options.metricsListen, ports, connections, logger };
   // They open last, when peers may know a new member's log, which must then stay.
   if (held.useSync(lacksData)) await tryMetricsPorts(metricsOptions);
-  const metricsPorts = new MetricsPorts(metricsOptions);
+  const listenAddress = options.listen ?? config.address;
+  const metricsPorts = new MetricsPorts({
+    ...metricsOptions,
+    ofMachine:
+      bundle &&
+      ((start) => serveMachineMetrics({ bundle, listenAddress, certificates, logger }, start)),
+  });
   defer(() => metricsPorts.close());
   // After a failure, the call below tries again.
   const onSlow = (): void => void metricsPorts.listen().catch(() => undefined);

@@ -25,6 +25,7 @@ import { HeldDirectory } from '../../base/node/disk/held-directory';
 import type { Random } from '../../base/ports/random';
 import { CommandError } from '../../base/failure';
 import { founderIdOf } from '../../raft/identity/founder-id';
+import type { Predecessors } from '../../store/replica/withdrawal/records';
 import { removeAbandonedFiles, temporaryOf } from './abandoned-files';
 import { atOwnPath, confirmOwnPath } from './own-directories';
 import { rejectUnfinishedRestore } from './unfinished-build';
@@ -43,13 +44,15 @@ export interface ClusterMember {
   readonly formerAddresses?: readonly string[];
   /** On several machines: the port of the API server on its host. */
   readonly apiPort?: number;
+  /** On several machines: the port of the replica's metrics over TLS. Absent up to 0.10.0. */
+  readonly metricsPort?: number;
 }
 
 /** How the API servers of a cluster on several machines are reached. */
 export interface MachineSettings {
   readonly apiPort: number;
   readonly tlsSan: readonly string[];
-  /** `host:port`. */
+  /** The `host:port` that kubeconfigs use: a load balancer, or a name of all machines. */
   readonly loadBalancer?: string;
 }
 
@@ -73,6 +76,8 @@ export interface ClusterFile {
   readonly ports?: Readonly<Record<string, number>>;
   /** Set for a cluster on several machines, in its admin directory and its bundles. */
   readonly machines?: MachineSettings;
+  /** Set if a restore onto machines has kept the clients, and with them the store's CA. */
+  readonly predecessors?: Predecessors;
   /** In a bundle: the name of the member that it runs. */
   readonly bundleOf?: string;
 }
@@ -312,6 +317,7 @@ function parseClusterFile(text: string): ClusterFile | Error {
       typeof (value.directory ?? '') === 'string' &&
       (value.copyId === undefined || isHexId(value.copyId)) &&
       (value.machines === undefined || Array.isArray(value.machines.tlsSan)) &&
+      (value.predecessors === undefined || arePredecessors(value.predecessors)) &&
       Object.values(value.ports ?? {}).every((it) => Number.isInteger(it) && isChosenPort(it)) &&
       Array.isArray(value.members) &&
       (value.members.length > 0 || value.storage === 'etcd') &&
@@ -323,6 +329,7 @@ function parseClusterFile(text: string): ClusterFile | Error {
           typeof member.address === 'string' &&
           typeof member.hasStarted === 'boolean' &&
           Number.isInteger(member.apiPort ?? 0) &&
+          Number.isInteger(member.metricsPort ?? 0) &&
           Array.isArray(member.formerAddresses ?? []) &&
           (member.joins === undefined || typeof member.joins === 'boolean')
         );
@@ -331,4 +338,8 @@ function parseClusterFile(text: string): ClusterFile | Error {
   } catch (error) {
     return error as Error;
   }
+}
+
+function arePredecessors({ clusterIds, memberIds, serialNumbers }: Predecessors): boolean {
+  return [...clusterIds, ...memberIds].every(isHexId) && Array.isArray(serialNumbers);
 }

@@ -36,7 +36,8 @@ import { Issuer, type IssuerOptions } from '../pki/issuer';
 import { issueServerCertificates, loadAuthorities, pkiPaths, readPem } from '../pki/pki';
 import { ADMIN_PROFILE, MONITORING_PROFILE, storeClientProfile } from '../pki/profiles';
 import { ensureSigningKey } from '../pki/service-account-keys';
-import { apiAddressOf, hostOf, scrapeTargetsOf } from './plan';
+import { namesOf } from './names';
+import { apiAddressOf, contextNameOf, hostOf, scrapeTargetsOf } from './plan';
 import { keepUnnamed } from './unnamed-certificates';
 
 const AUTHORITIES = ['storeAuthority', 'apiAuthority', 'frontProxyAuthority'] as const;
@@ -46,7 +47,7 @@ export function bundleDirectory(dataDir: string, name: string): string {
   return join(dataDir, 'bundles', name);
 }
 
-/** Fills an empty directory. */
+/** Fills a new directory. CAs and a signing key that its `pki/` has already are kept. */
 export async function createAdminDirectory(
   paths: DataPaths,
   cluster: ClusterFile,
@@ -131,12 +132,11 @@ export async function issueCredentials(
   const pkiOf = ({ name }: ClusterMember): string =>
     dataPaths(bundleDirectory(paths.root, name)).pki;
   for (const member of members) {
-    const hosts = [member.address, machines?.loadBalancer ?? member.address].map(hostOf);
     keepUnnamed(bundleDirectory(paths.root, member.name));
     await issueServerCertificates(issuer, authorities, {
       directory: pkiOf(member),
-      cluster: { clusterId, members: [member], bundleOf: member.name },
-      apiNames: [...hosts, ...(machines?.tlsSan ?? [])],
+      cluster: { ...cluster, members: [member], bundleOf: member.name },
+      apiNames: [hostOf(member.address), ...(machines ? namesOf(machines) : [])],
     });
   }
   const issued = issuer.write();
@@ -157,7 +157,7 @@ export function writeAddresses(paths: DataPaths, cluster: ClusterFile): void {
 function writeAdminKubeconfig(paths: DataPaths, { members, machines }: ClusterFile): void {
   const pki = pkiPaths(paths.pki);
   const contexts = members.map((member) => ({
-    name: `keelson@${member.name}`,
+    name: contextNameOf(member),
     server: `https://${apiAddressOf(member)}`,
   }));
   if (machines?.loadBalancer !== undefined) {

@@ -18,7 +18,10 @@ const MEMBERS_MAX = 9;
 /** With the prefix of {@link apiServerNameOf}, a name must fit in a DNS label. */
 const NAME_LENGTH_MAX = 53;
 /** From 2379 to 2381, which is usual for etcd's metrics. */
-const METRICS_PORT_OFFSET = 2;
+const PLAIN_METRICS_OFFSET = 2;
+/** The next port, so that `--metrics-listen` can still have that one. */
+const METRICS_OFFSET = 3;
+const PORT_MAX = 65_535;
 
 /** The flags that describe a new cluster on several machines. */
 export interface MachinesOptions extends Partial<MachineSettings> {
@@ -62,7 +65,7 @@ export function checkMember(cluster: ClusterFile, { name, address }: NamedMember
     );
   }
   for (const other of cluster.members.filter((each) => each.name !== name)) {
-    if ([other.address, apiAddressOf(other)].map(canonical).includes(canonical(address))) {
+    if (addressesOf(other).map(canonical).includes(canonical(address))) {
       throw new CommandError(`${name} and ${other.name} cannot both use ${address}.`);
     }
     if (isLoopback(other.address) !== isLoopback(address)) {
@@ -74,7 +77,7 @@ export function checkMember(cluster: ClusterFile, { name, address }: NamedMember
   }
 }
 
-/** `cluster` with the given membership. Members on one host get consecutive API ports. */
+/** `cluster` with the given membership. Members on one host get the next free ports. */
 export function withMembers(cluster: ClusterFile, current: readonly MemberAddress[]): ClusterFile {
   const members = cluster.members.flatMap((known) => {
     // A member that has healed has a new ID, and keeps its API server's port.
@@ -84,7 +87,7 @@ export function withMembers(cluster: ClusterFile, current: readonly MemberAddres
     return found ? [{ ...known, memberId: found.memberId, address: found.address }] : [];
   });
   const taken = new Set(
-    [...current.map(({ address }) => address), ...members.map(apiAddressOf)].map(canonical),
+    [...current.map(({ address }) => address), ...members.flatMap(addressesOf)].map(canonical),
   );
   for (const { name, memberId, address } of current) {
     if (members.some((known) => known.memberId === memberId)) continue;
@@ -92,7 +95,11 @@ export function withMembers(cluster: ClusterFile, current: readonly MemberAddres
     const member = { name, memberId, address, hasStarted: false, apiPort };
     while (taken.has(canonical(apiAddressOf(member)))) member.apiPort += 1;
     taken.add(canonical(apiAddressOf(member)));
-    members.push(member);
+    const { host, port } = hostPort(address);
+    const metrics = { host, port: port + METRICS_OFFSET };
+    while (taken.has(canonical(formatAddress(metrics)))) metrics.port += 1;
+    taken.add(canonical(formatAddress(metrics)));
+    members.push({ ...member, ...(metrics.port <= PORT_MAX && { metricsPort: metrics.port }) });
   }
   return { ...cluster, members };
 }
@@ -102,17 +109,31 @@ export function apiAddressOf({ address, apiPort = DEFAULT_API_PORT }: ClusterMem
   return formatAddress({ host: hostOf(address), port: apiPort });
 }
 
+function metricsAddressOf({ address, metricsPort: port }: ClusterMember): string | undefined {
+  return port === undefined ? undefined : formatAddress({ host: hostOf(address), port });
+}
+
+function addressesOf(member: ClusterMember): readonly string[] {
+  return [member.address, apiAddressOf(member), metricsAddressOf(member) ?? []].flat();
+}
+
+/** The context of the administrator's kubeconfig that leads to a member's machine. */
+export function contextNameOf({ name }: ClusterMember): string {
+  return `keelson@${name}`;
+}
+
 /** Unique in the cluster, since it identifies the server in the controllers' election. */
 export function apiServerNameOf({ name }: ClusterMember): string {
   return `apiserver-${name}`;
 }
 
-/** `serve` opens no port for metrics by default. This expects the one that the manual names. */
+/** A member without a port for metrics needs the `--metrics-listen` that the manual names. */
 export function scrapeTargetsOf(member: ClusterMember): readonly ScrapeTarget[] {
   const { host, port } = hostPort(member.address);
-  const metrics = formatAddress({ host, port: port + METRICS_PORT_OFFSET });
+  const plain = formatAddress({ host, port: port + PLAIN_METRICS_OFFSET });
+  const secure = metricsAddressOf(member);
   return [
-    { name: member.name, role: 'replica', address: metrics },
+    { name: member.name, role: 'replica', address: secure ?? plain, hasTls: secure !== undefined },
     { name: apiServerNameOf(member), role: 'apiserver', address: apiAddressOf(member) },
   ];
 }
@@ -139,7 +160,8 @@ function canonical(address: string): string {
   return URL.canParse(`https://${address}`) ? new URL(`https://${address}`).host : address;
 }
 
-function checkDialable(owner: string, address: string): void {
+/** Throws unless `address` is a host and port that another machine could dial. */
+export function checkDialable(owner: string, address: string): void {
   const { host, port } = hostPort(address);
   const url = URL.canParse(`https://${address}`) ? new URL(`https://${address}`) : undefined;
   if (url?.hostname.startsWith('[::ffff:') === true) {

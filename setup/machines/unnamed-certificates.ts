@@ -27,14 +27,19 @@ export function keepUnnamed(bundle: string): void {
   if (certificate !== undefined) writePrivateFile(join(bundle, REPLACED), certificate.toString());
 }
 
+/** The serial numbers of such certificates that a bundle has or had. */
+export function unnamedSerialNumbers(bundle: string): readonly string[] {
+  const paths = [currentPath(bundle), join(bundle, REPLACED)];
+  return paths.flatMap((path) => unnamedAt(path)?.serialNumber ?? []);
+}
+
 /** Withdraws such certificates of a member that `list` no longer has. */
 export async function withdrawUnnamed(
   admin: DataPaths,
   removed: { readonly memberId: string; readonly name: string; readonly bundle: string },
   { members }: MemberList,
 ): Promise<void> {
-  const paths = [currentPath(removed.bundle), join(removed.bundle, REPLACED)];
-  const serialNumbers = paths.flatMap((path) => unnamedAt(path)?.serialNumber ?? []);
+  const serialNumbers = unnamedSerialNumbers(removed.bundle);
   if (serialNumbers.length === 0) return;
   const endpoints = members.map(({ address }) => `https://${address}`);
   try {

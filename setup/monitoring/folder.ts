@@ -3,7 +3,7 @@
  *
  *   prometheus.yaml, alerts.yaml, dashboard.json   copies of the package's `monitoring/`
  *   targets.json                                   the processes to scrape
- *   ca.crt, client.pem                             for the API servers, as `system:monitoring`
+ *   ca.crt, client.pem                             for the targets with TLS, as `system:monitoring`
  *
  * Its paths are relative, so it can be mounted or copied elsewhere.
  */
@@ -26,6 +26,8 @@ export interface ScrapeTarget {
   readonly name: string;
   readonly role: 'replica' | 'apiserver';
   readonly address: string;
+  /** By default, only an API server has. */
+  readonly hasTls?: boolean;
 }
 
 /** Texts by file name. */
@@ -57,10 +59,10 @@ export function writeScrapeTargets(
   { clusterId, copyId }: ClusterFile,
   targets: readonly ScrapeTarget[],
 ): void {
-  const groups = targets.map(({ name, role, address }) => ({
+  const groups = targets.map(({ name, role, address, hasTls = role === 'apiserver' }) => ({
     targets: [address],
     labels: {
-      __scheme__: role === 'apiserver' ? 'https' : 'http',
+      __scheme__: hasTls ? 'https' : 'http',
       instance: name,
       keelson_cluster: copyId ?? clusterId,
       keelson_role: role,

@@ -2,6 +2,7 @@
  * Issues a batch of certificates, and writes them only once all were issued. Leaves last a year and
  * are renewed in their last third. A CA is renewed, key kept, when it could not outlive a new leaf.
  */
+import { X509Certificate } from 'node:crypto';
 import { dirname } from 'node:path';
 import { certificateFault, issueCertificate, type CertifiedKey } from '../../base/node';
 import { removeAbandonedFiles } from '../data-dir/abandoned-files';
@@ -38,8 +39,13 @@ export class Issuer {
     return pair;
   }
 
-  /** Issues a leaf, unless the one at `path` is still good. */
-  async leaf(path: CertificatePaths, authority: CertifiedKey, profile: LeafProfile): Promise<void> {
+  /** Issues a leaf, unless the one at `path` is still good. With `isExact`, it has no other name. */
+  async leaf(
+    path: CertificatePaths,
+    authority: CertifiedKey,
+    profile: LeafProfile,
+    { isExact = false } = {},
+  ): Promise<void> {
     const { nowMs, renewAll = false } = this.#options;
     this.#directories.add(dirname(path.key));
     const existing = renewAll ? undefined : readPair(path);
@@ -49,7 +55,8 @@ export class Issuer {
       validFromMs: nowMs,
       validUntilMs: nowMs + LEAF_MS / 3,
     };
-    if (existing !== undefined && certificateFault(existing, demand) === undefined) return;
+    const isGood = existing !== undefined && certificateFault(existing, demand) === undefined;
+    if (isGood && !(isExact && hasMoreNames(existing, profile))) return;
     const pair = await issueCertificate(authority, { ...profile, validDays: LEAF_DAYS, nowMs });
     this.#pending.push({ path, pair });
   }
@@ -64,6 +71,11 @@ export class Issuer {
       return path.certificate;
     });
   }
+}
+
+function hasMoreNames({ certificate }: CertifiedKey, profile: LeafProfile): boolean {
+  const names = new X509Certificate(certificate).subjectAltName?.split(', ') ?? [];
+  return names.length > profile.dnsNames.length + profile.ipAddresses.length;
 }
 
 /** Undefined if either file is missing. */

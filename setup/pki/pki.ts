@@ -122,14 +122,18 @@ export async function issueServerCertificates(
 ): Promise<void> {
   makePrivateDirectory(directory);
   const paths = pkiPaths(directory);
-  const { clusterId, members, bundleOf } = cluster;
+  const { clusterId, members, bundleOf, predecessors } = cluster;
   const owner = members.find(({ name }) => name === bundleOf);
   await Promise.all([
     ...members.map((member) =>
-      issuer.leaf(paths.member(member.name), store, memberProfile(clusterId, member)),
+      issuer.leaf(
+        paths.member(member.name),
+        store,
+        memberProfile(clusterId, member, predecessors?.clusterIds),
+      ),
     ),
     issuer.leaf(paths.storeClient, store, storeClientProfile(clusterId, owner?.memberId)),
-    issuer.leaf(paths.apiServer, api, servingProfile(apiNames)),
+    issuer.leaf(paths.apiServer, api, servingProfile(apiNames), { isExact: owner !== undefined }),
     issuer.leaf(paths.frontProxyClient, frontProxy, FRONT_PROXY_PROFILE),
   ]);
 }

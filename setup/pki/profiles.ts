@@ -52,14 +52,22 @@ export function storeClientProfile(clusterId: string, memberId?: string): LeafPr
   return { ...clientProfile(STORE_CLIENT), dnsNames: [clientNameOf(clusterId), ...owner] };
 }
 
-/** A replica. Its host is included for etcd clients, which verify the address they dial. */
-export function memberProfile(clusterId: string, member: MemberAddress): LeafProfile {
+/**
+ * A replica. Its host is included for etcd clients, which verify the address they dial. The clients
+ * that a restore has kept may verify the name of one of `formerClusterIds`.
+ */
+export function memberProfile(
+  clusterId: string,
+  member: MemberAddress,
+  formerClusterIds: readonly string[] = [],
+): LeafProfile {
   const { name, memberId, address } = member;
   const host = parseAddress(address)?.host ?? name;
+  const peerNames = [clusterId, ...formerClusterIds].map(peerNameOf);
   return {
     commonName: name,
     organizations: [],
-    ...splitNames([name, peerNameOf(clusterId), ...LOOPBACK_NAMES, host, memberIdName(memberId)]),
+    ...splitNames([name, ...peerNames, ...LOOPBACK_NAMES, host, memberIdName(memberId)]),
     usages: ['server', 'client'],
   };
 }

@@ -12,7 +12,7 @@
 import { copyBytes, utf8 } from '../../base/encoding/bytes';
 import { EMPTY_AUTH_TABLE, NameMap } from '../auth';
 import type { AuthTable, Permission, Role, User } from '../auth';
-import { corrupt, decodeBody, type BodyReader, type RecordWriter } from './checked-record';
+import { corrupt, decodeBody, RecordWriter, type BodyReader } from './checked-record';
 import { nameOfAuthKey, NAMESPACE } from './keyspace';
 
 /** An encoded record. */
@@ -42,6 +42,11 @@ export function* authDifferences(
     const old = roleRecord(writer, before.roles.get(name));
     yield { old, new: roleRecord(writer, after.roles.get(name)) };
   }
+}
+
+/** The record of a role without permissions. */
+export function emptyRoleRecord(name: string): AuthRecord {
+  return roleRecord(new RecordWriter(), { name, permissions: [] }) as AuthRecord;
 }
 
 /** Checks and reads all records of the three namespaces. */

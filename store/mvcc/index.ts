@@ -1,6 +1,6 @@
 /** The multi-version keyspace: its records, and the evaluation of commands on them. Pure. */
 export { decodeAlarm } from './alarm-record';
-export { authDifferences, AuthReader, decodeAuth } from './auth-record';
+export { authDifferences, AuthReader, decodeAuth, emptyRoleRecord } from './auth-record';
 export {
   checkedBody,
   corrupt,

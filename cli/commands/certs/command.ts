@@ -3,12 +3,13 @@ import type { Command } from 'commander';
 import type { RotateOptions } from '../../../admin/rotation';
 import { dataDirOption, outputOption } from '../../flags/flags';
 import type { CertsFlags } from './certs';
+import type { NameFlags } from './names';
 
 /** Adds `keelson certs`. */
 export function registerCerts(program: Command): void {
   const certs = program
     .command('certs')
-    .description('List and renew certificates, and rotate the CAs.');
+    .description('List and renew certificates, change their names, and rotate the CAs.');
   const commands = (): typeof import('./certs') => require('./certs') as typeof import('./certs');
   certs
     .command('list')
@@ -33,7 +34,31 @@ export function registerCerts(program: Command): void {
     .addOption(dataDirOption())
     .addOption(outputOption('table'))
     .action(async (flags: CertsFlags) => rotation().runCertsCheck(flags));
+  registerNames(certs);
   registerRotate(certs);
+}
+
+function registerNames(certs: Command): void {
+  const names = (): typeof import('./names') => require('./names') as typeof import('./names');
+  certs
+    .command('add-name <host[:port]>')
+    .description(
+      'Give a cluster on several machines a DNS name or a load balancer.\n\n' +
+        "The API servers' certificates get the host, and kubeconfigs use the address from now " +
+        "on. The port is the API's by default. Earlier names stay valid. Copy each bundle's pki " +
+        'directory afterwards; no restart is needed.',
+    )
+    .option('--certificates-only', 'do not use this address in kubeconfigs')
+    .addOption(dataDirOption())
+    .action(async (name: string, flags: NameFlags) => names().runAddName(name, flags));
+  certs
+    .command('remove-name <host>')
+    .description(
+      'Remove a DNS name or a load balancer from a cluster on several machines.\n\n' +
+        "Once you have copied each bundle's pki directory, clients that dial it reject the servers.",
+    )
+    .addOption(dataDirOption())
+    .action(async (name: string, flags: NameFlags) => names().runRemoveName(name, flags));
 }
 
 const rotation = (): typeof import('./rotate') => require('./rotate') as typeof import('./rotate');

@@ -74,7 +74,9 @@ t.test('on several machines, the directory of init issues it', async (t) => {
   const members = [{ name: 'a', address: '127.0.0.1:2379' }];
   await initCluster({ dataDir, members, loadBalancer: 'localhost:443' });
   const request = { dataDir, user: 'a', groups: [], validMs: DAY_MS, nowMs: Date.now() };
-  t.equal((await issueUserKubeconfig(request)).server, 'https://localhost:443');
+  t.strictSame((await issueUserKubeconfig(request)).contexts, [
+    { name: 'a@keelson', server: 'https://localhost:443' },
+  ]);
   const bundle = join(dataDir, 'bundles', 'a');
   await t.rejects(issueUserKubeconfig({ ...request, dataDir: bundle }), /has no CA keys/);
 });

@@ -28,7 +28,12 @@ export async function runKubeconfig(
   else createFile(file, issued.text);
   const say = file === '-' ? printError : print;
   const who = groups.length === 0 ? user : `${user} (groups: ${groups.join(', ')})`;
-  say(`Issued a kubeconfig for ${who} at ${issued.server}, until ${issued.expires.toISOString()}.`);
+  const { contexts, expires } = issued;
+  say(`Issued a kubeconfig for ${who} at ${contexts[0]?.server}, until ${expires.toISOString()}.`);
+  if (contexts.length > 1) {
+    const others = contexts.slice(1).map(({ name }) => quoteForShell(name));
+    say(`If that machine is down, set kubectl's --context to one of: ${others.join(', ')}`);
+  }
   say('It has only the rights that are bound to the user or the groups. For example:');
   const name = quoteForShell(`view-${user.replace(/[/%]/g, '-')}`);
   say(`  kubectl create rolebinding ${name} --clusterrole=view --user=${quoteForShell(user)}`);

@@ -115,9 +115,9 @@ function registerRestore(snapshot: Command): void {
     )
     .option(
       '--keep-clients <dir>',
-      'old data directory of keelson up; keeps its kubeconfigs and tokens valid, and its settings and ports',
+      'old directory of keelson up, or with --members of keelson init; keeps its kubeconfigs and tokens valid',
     )
-    .addOption(membersOption().conflicts(['replicas', 'keepClients']))
+    .addOption(membersOption().conflicts('replicas'))
     .option(
       '--bump-revision <n>',
       'amount to add to the revision; must exceed the number of writes since the snapshot; ' +

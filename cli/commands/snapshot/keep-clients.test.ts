@@ -112,5 +112,5 @@ t.test('the old directory is checked, and its settings are taken over', async (t
   await t.rejects(read(), /api-ca.key does not match/);
   const dataDir = join(root, 'prod');
   await initCluster({ dataDir, members: [{ name: 'a', address: 'localhost:1' }] });
-  await t.rejects(read(dataDir), /several machines/);
+  await t.rejects(read(dataDir), /several machines.*add --members a=localhost:1$/);
 });

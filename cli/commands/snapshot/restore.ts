@@ -27,6 +27,9 @@ const KEPT_NOTE =
   'Kubeconfigs and service account tokens of the old cluster stay valid, and informers list again.\n' +
   'Stop the old cluster first, so that the new one gets its port. Add any flags that held for one start only.\n' +
   "etcd's clients need the new endpoints and certificates, which up.json lists after the start.";
+const KEPT_MACHINES_NOTE =
+  'Kubeconfigs, store certificates, and the tokens from before the backup stay valid. All old bundles are locked out.\n' +
+  'Stop any old machine that still runs, and pass the flags of serve again. Use the new directory from now on.';
 const NEW_CREDENTIALS_NOTE =
   'Clients need new kubeconfigs and tokens. To keep theirs, restore with --keep-clients OLD_DIR instead.';
 const KUBERNETES_NOTE =
@@ -44,8 +47,11 @@ export async function runSnapshotRestore(path: string, flags: RestoreFlags): Pro
   const what = `cluster ${cluster.clusterId} to ${root} (replicas: ${cluster.members.length})`;
   printRestored(what, restored, flags);
   for (const note of restored.notes) print(note);
-  if (cluster.machines !== undefined) printBundles(flags.dataDir, cluster, hasKubernetesObjects);
-  else {
+  if (cluster.machines !== undefined) {
+    if (flags.keepClients !== undefined) printLines(KEPT_MACHINES_NOTE);
+    else if (!isFromEtcd) printLines(NEW_CREDENTIALS_NOTE);
+    printBundles(flags.dataDir, cluster, hasKubernetesObjects);
+  } else {
     const start = restored.lacksFiles ? 'Put back the missing files, then start it' : 'Start it';
     print(`${start}: keelson up --data-dir ${quoteForShell(flags.dataDir)}`);
     if (!hasKubernetesObjects) printLines(STORE_NOTE);

@@ -72,7 +72,7 @@ t.test('an admin directory follows its members and its CAs', async (t) => {
   const paths = dataPaths(join(t.testdir(), 'prod'));
   const members = [{ name: 'a', address: 'a.test:2379' }];
   await initCluster({ dataDir: paths.root, members, apiPort: 6443 });
-  const first = ['a http://a.test:2381', 'apiserver-a https://a.test:6443'];
+  const first = ['a https://a.test:2382', 'apiserver-a https://a.test:6443'];
   t.strictSame(targetsOf(paths), first);
   const modes = () =>
     new Set(
@@ -91,7 +91,7 @@ t.test('an admin directory follows its members and its CAs', async (t) => {
   ]);
   t.strictSame(targetsOf(paths), [
     ...first,
-    'b http://[::1]:3002',
+    'b https://[::1]:3003',
     'apiserver-b https://[::1]:6443',
   ]);
   await change('remove', before);

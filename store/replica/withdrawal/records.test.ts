@@ -7,7 +7,7 @@ import { encodeHello } from '../../../raft/transport/codec';
 import { initialMemberTable } from '../../../raft/service/member-table';
 import { idOf } from '../../test-support/etcd-member';
 import { guardedNetwork } from './guarded-network';
-import { isWithdrawn, marksOf, memberIdName, recordOf } from './records';
+import { isWithdrawn, marksOf, memberIdName, recordOf, restoreRecordOf } from './records';
 import type { Withdrawals } from './withdrawals';
 
 const HEALED = idOf(1);
@@ -24,6 +24,22 @@ const tableOf = (...names: string[]) =>
 
 t.test('a record counts only once its member is removed', (t) => {
   t.equal(marksOf(['app', record], (id) => id === HEALED).size, 0);
+  t.end();
+});
+
+t.test("a restore withdraws the former clusters' machines, and not their clients (S89)", (t) => {
+  const [first, second, own] = [idOf(11), idOf(12), idOf(13)];
+  const known = { clusterIds: [first, second], memberIds: [], serialNumbers: ['0A'] };
+  const marks = marksOf([restoreRecordOf(own, known)], () => true);
+  const covers = (...dnsNames: string[]): boolean => isWithdrawn({ dnsNames }, marks, tableOf('a'));
+  t.ok(covers('a', `peer.${first}`), 'without an ID');
+  t.ok(covers('a', `PEER.${second}`, `peer.${first}`, memberIdName(REMOVED)));
+  t.ok(covers(`client.${first}`, memberIdName(REMOVED)));
+  t.ok(isWithdrawn({ dnsNames: [`client.${first}`], serialNumber: '0A' }, marks, tableOf('a')));
+  t.notOk(covers(`client.${first}`), "the administrator's");
+  t.notOk(covers('a', `peer.${own}`, `peer.${second}`, memberIdName(SUCCESSOR)));
+  t.notOk(covers(`client.${own}`, memberIdName(SUCCESSOR)));
+  t.notOk(covers(memberIdName(SUCCESSOR)));
   t.end();
 });
 

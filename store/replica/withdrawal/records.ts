@@ -9,12 +9,18 @@
  * It counts once that member is gone, also after a restore. It can thus precede the removal, and
  * no crash between the two leaves a removed member with access. A member that heals removes its ID
  * without a record.
+ *
+ * A restore that keeps the CA withdraws all machines of the clusters that had it before. Its record
+ * has the new cluster's ID, which no member has, so it counts at once.
+ *
+ *   keelson-withdrawn:CLUSTER_ID:cluster=…,id=…,serial=…
  */
 import type { CertifiedNames } from '../../../base/tls';
 import type { MemberTable } from '../../../raft/service';
 
 export const PREFIX = 'keelson-withdrawn:';
 const ID_NAME = /^member\.([0-9a-f]{16})$/;
+const CLUSTER_NAME = /^(peer|client)\.([0-9a-f]{16})$/;
 
 /** What a removed member's certificates are known by. */
 export interface Withdrawal {
@@ -24,6 +30,15 @@ export interface Withdrawal {
   readonly earlierIds?: readonly string[];
   /** The serial numbers of certificates that name neither the member nor an ID. */
   readonly serialNumbers?: readonly string[];
+}
+
+/** The clusters whose CA a restored one has kept, and their machines as far as they are known. */
+export interface Predecessors {
+  readonly clusterIds: readonly string[];
+  /** For 0.10.0, which does not know the mark of a cluster. */
+  readonly memberIds: readonly string[];
+  /** The serial numbers of certificates that do not show that they are a machine's. */
+  readonly serialNumbers: readonly string[];
 }
 
 /** What is checked of a certificate. */
@@ -50,6 +65,16 @@ export function recordOf(withdrawal: Withdrawal): string {
   return `${PREFIX}${memberId}:${marks.join()}`;
 }
 
+/** The role with which the restored cluster `clusterId` begins. */
+export function restoreRecordOf(clusterId: string, predecessors: Predecessors): string {
+  const marks = [
+    ...predecessors.clusterIds.map((id) => `cluster=${id}`),
+    ...predecessors.memberIds.map((id) => `id=${id}`),
+    ...predecessors.serialNumbers.map((serial) => `serial=${serial}`),
+  ];
+  return `${PREFIX}${clusterId}:${marks.join()}`;
+}
+
 /** The marks of all records whose member is removed. */
 export function marksOf(
   roles: Iterable<string>,
@@ -71,6 +96,7 @@ export function isWithdrawn(
 ): boolean {
   if (serialNumber !== undefined && marks.has(`serial=${serialNumber}`)) return true;
   const names = [...new Set(dnsNames.map((name) => name.toLowerCase()))];
+  if (isOfFormerMachine(names, marks)) return true;
   const remaining = [...members.values()].map(({ name }) => name.toLowerCase());
   const withdrawn = names.filter((name) => marks.has(`name=${name}`));
   const inUse = names.filter((name) => remaining.includes(name));
@@ -84,4 +110,12 @@ export function isWithdrawn(
     return !isOfAll && namedMembers <= 2 && ids.every((id) => marks.has(`id=${id}`));
   }
   return withdrawn.length > 0 && namedMembers <= 1;
+}
+
+/** The restored members name the former clusters too, for their clients, but also their own. */
+function isOfFormerMachine(names: readonly string[], marks: ReadonlySet<string>): boolean {
+  const clusters = names.map((name) => CLUSTER_NAME.exec(name)).filter((match) => match !== null);
+  const isMachine = clusters.some(([, kind]) => kind === 'peer') || memberIdIn(names) !== undefined;
+  const isFormer = clusters.length > 0 && clusters.every(([, , id]) => marks.has(`cluster=${id}`));
+  return isMachine && isFormer;
 }

@@ -13,6 +13,7 @@ import { LIFELONG_TTL_SECONDS, LOCK_TTL_SECONDS } from '../../limits';
 import {
   beginJournal,
   decodeLease,
+  emptyRoleRecord,
   initialConfiguration,
   initialMemberTable,
   META_KEYS,
@@ -55,6 +56,8 @@ export interface RestoreTarget {
 export interface RestoredCluster {
   readonly clusterId: string;
   readonly members: readonly PeerAddress[];
+  /** A role to add, without permissions. Its name has `clusterId`, so the snapshot lacks it. */
+  readonly addedRole?: string | undefined;
 }
 
 /** The state that the records are from. */
@@ -119,13 +122,18 @@ export class RestoreWriter {
 
   /** Makes the state durable. Each member's log must start after the returned position. */
   async finish(
-    { clusterId, members }: RestoredCluster,
+    { clusterId, members, addedRole }: RestoredCluster,
     saved: SavedState,
   ): Promise<AppliedPosition> {
     const { memberCount, revision } = this.#options;
     assert(members.length === memberCount, 'the leases were written for these members');
     assert(revision >= saved.revision, 'a restore never lowers the revision', { revision });
     const keepsHistory = revision === saved.revision;
+    if (addedRole !== undefined) {
+      assert(addedRole.includes(clusterId), 'no record is summed twice', { addedRole });
+      const { engineKey, engineValue } = emptyRoleRecord(addedRole);
+      this.#summed.put(engineKey, engineValue);
+    }
     const stateHash = saved.index.hash.slice();
     addHash128(stateHash, this.#sums.hash);
     const writer = new RecordWriter();
