@@ -110,7 +110,11 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const served = { definitions, limits, storages, resources, loopback };
   const forControl = { ...parts, ...served, kv, keyPrefix };
   const idle = (signal?: AbortSignal): Promise<void> => controllers.idle(signal);
-  const control = new Control({ ...forControl, clock: given.clock }, controlOptions(options, idle));
+  const keyWarning = (): string | undefined => options.encryption?.warning;
+  const control = new Control(
+    { ...forControl, clock: given.clock, keyWarning },
+    controlOptions(options, idle),
+  );
   const handle = assembleHandler(options, {
     ...served,
     types,

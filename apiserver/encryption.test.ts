@@ -370,6 +370,7 @@ for (const [first, then] of [
       t.equal(errors.length, 1);
       t.equal((await api.get('/readyz/stored-objects')).status, 500);
       t.equal((await api.get('/readyz')).status, 200);
+      t.match((await api.get('/keelson/v1/undecodable')).json, { keyWarning: errors[0] });
       t.equal((await api.patch(`${SECRETS}/missed`, 'merge', {})).status, 200);
       clock.advance(5_000);
       await replaced;

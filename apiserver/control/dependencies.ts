@@ -19,6 +19,8 @@ export interface ControlDependencies {
   readonly resources: ResourceTable;
   readonly services: ServiceResolver;
   readonly webhooks: WebhookClient;
+  /** Names an object that needs a key which was removed from the encryption configuration. */
+  readonly keyWarning?: () => string | undefined;
   /** The server's own client, whose requests bypass faults and the request log. */
   readonly loopback: Loopback;
 }

@@ -62,9 +62,19 @@ export function watchesRoute(
   };
 }
 
-/** `GET undecodable`: the stored objects that cannot be read (K81). */
-export function undecodableRoute({ storages }: ControlDependencies): ControlRoute {
-  return { method: 'GET', path: 'undecodable', handle: () => ({ items: storages.undecodable() }) };
+/** `GET undecodable`: the stored objects that cannot be read (K81), now or after a restart. */
+export function undecodableRoute({ storages, keyWarning }: ControlDependencies): ControlRoute {
+  return {
+    method: 'GET',
+    path: 'undecodable',
+    handle: () => {
+      const warning = keyWarning?.();
+      return {
+        items: storages.undecodable(),
+        ...(warning !== undefined && { keyWarning: warning }),
+      };
+    },
+  };
 }
 
 /** `GET rbac`: a List that `kubectl apply` accepts. */

@@ -82,13 +82,18 @@ t.test('undelete reaches as far as the members that have a leader', (t) => {
 
 t.test('replicas with the same backups share a line', (t) => {
   const settings = { directory: '/b', intervalSeconds: 60, keep: 2, failuresTotal: 0 };
-  const good = { ...settings, latest: { file: '/b/1', time: '10:00', bytes: 1 }, failure: null };
+  const good = {
+    ...settings,
+    latest: { file: '/b/1', time: '2027-01-01T10:00:00Z', bytes: 1 },
+    failure: null,
+  };
   const bad = { ...settings, latest: null, failure: { time: '11:00', message: 'ENOSPC' } };
   const rows = [good, bad, null, good].map((backups, i) => ({ name: `r${i}`, backups }));
-  t.same(backupLines(rows), [
-    'Backups of r0, r3: latest is /b/1',
+  t.same(backupLines(rows, Date.parse('2027-01-01T13:20:00Z')), [
+    'Backups of r0, r3: latest is /b/1, 3h20m old',
     'Backups of r1: FAILED at 11:00: ENOSPC; none yet in /b',
   ]);
+  t.match(backupLines(rows, 0)[0], ', 0s old', "on a clock behind the machine's");
   t.end();
 });
 

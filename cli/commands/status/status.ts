@@ -1,8 +1,11 @@
 /** `keelson status`: one row a member, asked of each member itself. */
+import { humanDuration } from '../../../apiserver/machinery/time';
 import { CommandError } from '../../../base/failure';
+import { RealClock } from '../../../base/node';
+import { releaseName } from '../../../base/releases';
 import { clusterStatus, foundingConflicts, isServed } from '../../../admin/status';
 import type { BackupStatus } from '../../../backup/schedule/status';
-import { undecodableObjects } from '../../../admin/api/undecodable';
+import { objectProblems } from '../../../admin/api/undecodable';
 import { stoppedClusterError } from '../../../setup/data-dir/stopped';
 import type { StoreOptions } from '../../../setup/settings/options';
 import type { Alarm, Alarms, MemberFormat } from '../../../store';
@@ -29,6 +32,8 @@ export interface StatusRow {
   readonly address: string;
   /** The entries that some member knows to be committed, and this one has not applied. */
   readonly lag: number | null;
+  /** The release that it runs, such as `0.11`. Null for etcd. */
+  readonly release: string | null;
   /** The alarms of the whole cluster, as this member knows them. */
   readonly alarms: Alarms;
   /** Under the `noSpace` alarm, if this member's index lacks memory. */
@@ -60,6 +65,7 @@ const COLUMNS = [
   'databaseBytes',
   'address',
   'lag',
+  'release',
 ] as const satisfies readonly (keyof StatusRow)[];
 
 /** Asks every member and prints what it says, or why it says nothing. */
@@ -89,15 +95,12 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
     for (const { name, address, reason = '' } of lost) {
       print(`${name} (${address}) is unreachable: ${reason}`);
     }
-    for (const line of [...formatLines(rows), ...backupLines(rows)]) print(line);
+    for (const line of [...formatLines(rows), ...backupLines(rows, new RealClock().wallMs())])
+      print(line);
     for (const line of [...undeleteLines(responses), ...alarmLines(responses)]) print(line);
     for (const line of authenticationLines(lacking)) print(line);
     if (flags.endpoints === undefined && storage !== 'member' && isServed(responses)) {
-      const { dataDir } = flags;
-      const failures = await undecodableObjects({ dataDir });
-      for (const line of undecodableLines(failures, { dataDir, isEtcd: storage === 'etcd' })) {
-        print(line);
-      }
+      await printObjectProblems(flags.dataDir, storage === 'etcd');
     }
   }
   const conflicts = foundingConflicts(responses);
@@ -124,6 +127,12 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
         `has lost quorum or is holding an election. Is ${command} running?`,
     );
   }
+}
+
+async function printObjectProblems(dataDir: string, isEtcd: boolean): Promise<void> {
+  const { failures, keyWarnings } = await objectProblems(dataDir);
+  for (const line of undecodableLines(failures, { dataDir, isEtcd })) print(line);
+  for (const warning of keyWarnings) print(`WARNING: ${warning}`);
 }
 
 /** How many entries a member has yet to apply, of those that any member knows to be committed. */
@@ -159,8 +168,9 @@ export function undeleteLines(responses: readonly EndpointStatus[]): readonly st
 /** The state of each backup schedule. The replicas of one `keelson up` share theirs. */
 export function backupLines(
   rows: readonly Pick<StatusRow, 'name' | 'backups'>[],
+  nowMs: number,
 ): readonly string[] {
-  return groupedLines('Backups', rows, ({ backups }) => backups && describeBackups(backups));
+  return groupedLines('Backups', rows, ({ backups }) => backups && describeBackups(backups, nowMs));
 }
 
 /** One line for all members that have the same state. */
@@ -177,8 +187,11 @@ function groupedLines<Row extends { readonly name: string }>(
   return [...namesByState].map(([state, names]) => `${subject} of ${names.join(', ')}: ${state}`);
 }
 
-function describeBackups({ directory, latest, failure }: BackupStatus): string {
-  const newest = latest === null ? `none yet in ${directory}` : `latest is ${latest.file}`;
+function describeBackups({ directory, latest, failure }: BackupStatus, nowMs: number): string {
+  // The machine's clock may be ahead of this one.
+  const age = latest && humanDuration(Math.max(0, nowMs - Date.parse(latest.time)));
+  const newest =
+    latest === null ? `none yet in ${directory}` : `latest is ${latest.file}, ${age} old`;
   return failure === null ? newest : `FAILED at ${failure.time}: ${failure.message}; ${newest}`;
 }
 
@@ -226,6 +239,7 @@ function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'bac
       revision: null,
       databaseBytes: null,
       address: response.address,
+      release: null,
       alarms: [],
       rebuilt: null,
       format: null,
@@ -244,6 +258,7 @@ function statusRow(response: EndpointStatus, name: string): Omit<StatusRow, 'bac
     revision,
     databaseBytes,
     address: response.address,
+    release: response.release === undefined ? null : releaseName(response.release),
     alarms: response.status.alarms,
     ...(indexCause !== undefined && { indexCause }),
     rebuilt: rebuiltMs === 0 ? null : new Date(rebuiltMs).toISOString(),

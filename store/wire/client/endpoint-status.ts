@@ -10,7 +10,12 @@ import { timeOut } from './running-time';
 
 /** One endpoint's status, or why it is unreachable. */
 export type EndpointStatus = { readonly address: string } & (
-  | { readonly reachable: true; readonly status: MemberStatus }
+  | {
+      readonly reachable: true;
+      readonly status: MemberStatus;
+      /** @internal The member's release number. Absent for etcd. */
+      readonly release?: number | undefined;
+    }
   | {
       readonly reachable: false;
       readonly reason: string;
@@ -31,7 +36,7 @@ export async function askEndpoint(
     return { address, reachable: false, reason: 'another cluster' };
   }
   if (answer.body?.kind === 'status') {
-    return { address, reachable: true, status: answer.body.status };
+    return { address, reachable: true, status: answer.body.status, release: answer.release };
   }
   const { body, reason } = answer;
   const isDenied = body?.kind === 'failure' && body.failure.code === 'STORE_AUTH_REFUSED';
@@ -75,12 +80,17 @@ interface AskEdges {
   readonly signal?: AbortSignal | undefined;
 }
 
+interface Answer extends Pick<ClientConnection, 'clusterId' | 'release'> {
+  readonly body: ServerBody | undefined;
+  readonly reason: string;
+}
+
 function ask(
   { network, clock, expectedClusterId, signal }: AskEdges,
   address: string,
   question: ClientBody,
   timeoutMs: number,
-): Promise<Readonly<{ body: ServerBody | undefined; reason: string; clusterId: string }>> {
+): Promise<Answer> {
   return new Promise((resolve) => {
     let answer: ServerBody | undefined;
     let stopListening = (): void => undefined;
@@ -95,10 +105,10 @@ function ask(
       onHealth: () => undefined,
       onGoodbye: () => undefined,
       beforeFlush: () => undefined,
-      onGone: ({ clusterId }, reason) => {
+      onGone: ({ clusterId, release }, reason) => {
         cancel();
         stopListening();
-        resolve({ body: answer, reason, clusterId });
+        resolve({ body: answer, reason, clusterId, release });
       },
     });
     const cancel = timeOut(clock, timeoutMs, () =>
