@@ -120,6 +120,7 @@ export const ROWS: readonly Row[] = [
   ['README.md', 'docs', 'commands'],
   ['docs/store/replacing-etcd.md', 'docs', 'etcd'],
   ['docs/store/machines.md', 'docs', 'commands'],
+  ['docs/upgrading.md', 'docs', 'commands'],
   ['docs/kubernetes/kind.md', 'docs', 'commands'],
   ['docs/kubernetes/compatibility.md', 'docs', 'apiserver'],
   ['docs/fault-tests.md', 'docs', 'testing'],

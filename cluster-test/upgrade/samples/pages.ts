@@ -24,9 +24,9 @@ export function readPages(): readonly Page[] {
   return [...pagesOf(LAST_RELEASE, releaseManual(LAST_RELEASE)), ...current];
 }
 
-/** All pages but the tutorials, which tests of their own follow from block to block. */
+/** All pages but those that tests of their own follow from block to block. */
 export function readSamplePages(): readonly Page[] {
-  return readPages().filter(({ path }) => !/\/(tutorial|control-plane)\.md$/.test(path));
+  return readPages().filter(({ path }) => !/\/(tutorial|control-plane|machines)\.md$/.test(path));
 }
 
 /** Whether each sample is a whole program, and not a fragment. */
