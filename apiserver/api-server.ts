@@ -108,13 +108,9 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const loopback = new Loopback();
   const resources = new ResourceTable(definitions);
   const served = { definitions, limits, storages, resources, loopback };
-  const forControl = { ...parts, ...served, kv, keyPrefix };
+  const forControl = { ...parts, ...served, kv, keyPrefix, encryption: options.encryption };
   const idle = (signal?: AbortSignal): Promise<void> => controllers.idle(signal);
-  const keyWarning = (): string | undefined => options.encryption?.warning;
-  const control = new Control(
-    { ...forControl, clock: given.clock, keyWarning },
-    controlOptions(options, idle),
-  );
+  const control = new Control({ ...forControl, clock: given.clock }, controlOptions(options, idle));
   const handle = assembleHandler(options, {
     ...served,
     types,

@@ -19,8 +19,8 @@ export interface ControlDependencies {
   readonly resources: ResourceTable;
   readonly services: ServiceResolver;
   readonly webhooks: WebhookClient;
-  /** Names an object that needs a key which was removed from the encryption configuration. */
-  readonly keyWarning?: () => string | undefined;
+  /** Its warning names an object that needs a key that was removed from the configuration. */
+  readonly encryption?: { readonly warning: string | undefined } | undefined;
   /** The server's own client, whose requests bypass faults and the request log. */
   readonly loopback: Loopback;
 }

@@ -31,7 +31,7 @@ export async function serveMachineMetrics(
   const { apiServer, apiAuthority } = pkiPaths(bundle.pki);
   const files = { ...apiServer, authority: apiAuthority.certificate };
   try {
-    let replace = (_renewed: TlsIdentity): void => undefined;
+    let replace: (renewed: TlsIdentity) => void = () => undefined;
     let identity: TlsIdentity = certificates.load({ files, usages: ['server'] }, (renewed) => {
       identity = renewed;
       replace(renewed);

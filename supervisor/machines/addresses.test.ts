@@ -128,7 +128,7 @@ t.test("the metrics need the folder's certificate, and follow a rotation", async
   for (const step of ROTATION_STEPS) {
     await rotateAuthorities(step, { dataDir: admin.root, force: true }, Date.now());
   }
-  await running.renewCertificates?.();
+  await running.renewCertificates();
   t.match((await scrape(ofFolder())).text, /^etcd_server_has_leader /m);
   await t.rejects(scrape(old));
 });

@@ -63,12 +63,12 @@ export function watchesRoute(
 }
 
 /** `GET undecodable`: the stored objects that cannot be read (K81), now or after a restart. */
-export function undecodableRoute({ storages, keyWarning }: ControlDependencies): ControlRoute {
+export function undecodableRoute({ storages, encryption }: ControlDependencies): ControlRoute {
   return {
     method: 'GET',
     path: 'undecodable',
     handle: () => {
-      const warning = keyWarning?.();
+      const warning = encryption?.warning;
       return {
         items: storages.undecodable(),
         ...(warning !== undefined && { keyWarning: warning }),

@@ -28,7 +28,9 @@ t.test('a record counts only once its member is removed', (t) => {
 });
 
 t.test("a restore withdraws the former clusters' machines, and not their clients (S89)", (t) => {
-  const [first, second, own] = [idOf(11), idOf(12), idOf(13)];
+  const first = idOf(11);
+  const second = idOf(12);
+  const own = idOf(13);
   const known = { clusterIds: [first, second], memberIds: [], serialNumbers: ['0A'] };
   const marks = marksOf([restoreRecordOf(own, known)], () => true);
   const covers = (...dnsNames: string[]): boolean => isWithdrawn({ dnsNames }, marks, tableOf('a'));
