@@ -2,7 +2,7 @@
 import { CommandError } from '../../base/failure';
 import type { MemberList } from '../../store';
 import { clientAddressOf } from '../../store/membership';
-import { isFromMember, unadvertised, type AbortableKvClient } from '../../store/wire';
+import { hasProxyResponded, unadvertised, type AbortableKvClient } from '../../store/wire';
 
 type Client = Pick<AbortableKvClient, 'memberList' | 'ownMemberListAt'>;
 
@@ -40,9 +40,8 @@ function hasProxy(
   responses: readonly (MemberList | undefined)[],
   list: MemberList,
 ): boolean {
-  const others = unadvertised(endpoints, list);
-  if (others.length === endpoints.length) return true;
-  return endpoints.some((each, i) => others.includes(each) && isFromMember(responses[i], list));
+  const isNoneAdvertised = unadvertised(endpoints, list).length === endpoints.length;
+  return isNoneAdvertised || hasProxyResponded(endpoints, responses, list);
 }
 
 async function askLeader(client: Client, list: MemberList): Promise<MemberList | undefined> {

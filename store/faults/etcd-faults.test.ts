@@ -131,7 +131,8 @@ t.test('each read is one request, also a cached, sorted or streamed one', async 
     return call.toArray();
   };
   t.equal((await stream()).length, 2);
-  t.equal((await requests({ operation: 'read' })).length, 5);
+  const revisions = (await requests({ operation: 'read' })).map(({ revision }) => revision);
+  t.strictSame(revisions, [3, 3, 3, 3, 3]);
   await faults.add({ match: { operation: 'list', prefix: 'a/k' }, action: 'timeout' });
   await t.rejects(caller.ask(KV.range, PREFIX), TIMED_OUT);
   await t.rejects(stream(), TIMED_OUT);

@@ -45,6 +45,8 @@ export type Sighting =
       readonly id: number;
       readonly result?: SeenResult;
       readonly failure?: SeenFailure;
+      /** A fault has kept it back, so its client may have given up. */
+      readonly wasHeld?: boolean;
     }
   /** The member has sent a watch everything up to `revision`. The client may not have got it. */
   | { readonly kind: 'watch-sent'; readonly id: number; readonly revision: Revision }

@@ -1,9 +1,10 @@
 /** Describes a request in the terms of `StoreMatch`. */
 import { copyBytes } from '../../base/encoding/bytes';
 import { asRange } from '../key-range';
-import type { KeyRange, Operation, Txn } from '../kv';
+import type { KeyRange, Txn } from '../kv';
 import type { StoreOperation } from './contract';
 import type { SeenCall } from './sighting';
+import { stepsOf } from './steps';
 
 /** What matching needs of a request. It refers to no value. */
 export interface Subject {
@@ -15,15 +16,13 @@ export interface Subject {
   readonly ranges: readonly KeyRange[];
 }
 
-type Step = Exclude<Operation, { readonly kind: 'txn' }>;
-
 /** The subject of a client's request. */
 export function subjectOf(client: string, call: SeenCall): Subject {
   if (call.kind !== 'keys') {
     const ranges = call.kind === 'watch' ? [copyOf(call.range)] : [];
     return { client, operation: call.kind, access: undefined, ranges };
   }
-  const steps = stepsOf(call.txn);
+  const steps = stepsOf(call.txn).map(({ operation }) => operation);
   const writes = steps.filter(({ kind }) => kind !== 'range');
   const named = [
     ...writes,
@@ -41,7 +40,7 @@ export function subjectOf(client: string, call: SeenCall): Subject {
 /** Whether a request may add data, which a full store rejects. */
 export function mayAddData(call: SeenCall): boolean {
   if (call.kind !== 'keys') return call.kind === 'grant';
-  return stepsOf(call.txn).some(({ kind }) => kind === 'put');
+  return stepsOf(call.txn).some(({ operation }) => operation.kind === 'put');
 }
 
 function operationOf({ compare, success, failure }: Txn): StoreOperation {
@@ -49,10 +48,6 @@ function operationOf({ compare, success, failure }: Txn): StoreOperation {
   if (only === undefined || compare.length + success.length + failure.length > 1) return 'txn';
   if (only.kind === 'range') return 'key' in only.range ? 'get' : 'list';
   return only.kind === 'deleteRange' ? 'delete' : only.kind;
-}
-
-function stepsOf({ success, failure }: Txn): Step[] {
-  return [...success, ...failure].flatMap((it) => (it.kind === 'txn' ? stepsOf(it.txn) : it));
 }
 
 function comparesOf({ compare, success, failure }: Txn): Txn['compare'] {

@@ -18,7 +18,7 @@ export {
 } from './client/kv-client';
 export { EndpointLine } from './client/endpoint-line';
 export { askEndpoint, askMembers, askTicket, type EndpointStatus } from './client/endpoint-status';
-export { isFromMember, unadvertised } from './client/member-following';
+export { hasProxyResponded, unadvertised } from './client/member-following';
 export { KvServer, type LeaderHealth } from './server/kv-server';
 export { ANY_ORIGIN, sharedTlsOrigin, type LinkOrigin, type OriginOf } from './server/link-origin';
 export type { ServedMembership } from './server/member-calls';

@@ -59,7 +59,6 @@ const PROGRAMS: Record<string, (copy: Copy) => Promise<unknown>> = {
   },
   watchThenList: async ({ store, signal }) => {
     await using watch = store.watch({ prefix: 'alive/' }, { signal });
-    await watch.requestProgress();
     await store.list({ prefix: 'alive/' });
     await Array.fromAsync(watch);
   },

@@ -153,6 +153,27 @@ t.test('a held watch from now misses what is written before it opens', async (t)
   t.same(await reader(watch)(1), ['a/seen']);
 });
 
+t.test('a read does not overtake a held watch from now, until that is closed', async (t) => {
+  await using store = await openStore();
+  const hold = await store.faults.add({ match: { operation: 'watch' }, action: 'hold' });
+  const cache = store.connect('cache');
+  cache.watch({ prefix: 'a/' });
+  const list = cache.list({ prefix: 'a/' });
+  const held = await hold.held();
+  await store.put('a/1', 'v');
+  await held.release();
+  t.equal((await list).keyValues.length, 1, 'the list has what the watch misses');
+
+  const closed = new AbortController();
+  cache.watch({ prefix: 'a/' }, { signal: closed.signal });
+  const value = valueOf(cache, 'a/1');
+  await hold.held();
+  closed.abort();
+  t.equal(await value, 'v');
+  cache.watch({ prefix: 'a/' }, { startRevision: (await list).revision });
+  t.equal(await valueOf(cache, 'a/1'), 'v', 'a watch with a start keeps nothing back');
+});
+
 t.test('a silent watch gets all its events once the last silence ends', async (t) => {
   await using store = await openStore();
   const watch = store.connect('cache').watch({ prefix: 'a/' });

@@ -83,6 +83,19 @@ t.test('a retry after a lost response must use the same key', async (t) => {
   }
 });
 
+t.test('a retry that overtakes a held response withdraws no finding', async (t) => {
+  await using store = await openInMemory({});
+  const fault = await store.faults.add({ action: 'commit-then-hold', times: 1 });
+  const first = store.put('orders/1', 'two apples');
+  const held = await fault.held();
+  await store.put('orders/2', 'two apples');
+  await held.release();
+  await first;
+  await store.faults.add({ action: 'commit-then-timeout', times: 1 });
+  await store.put('orders/3', 'three pears').catch(() => store.put('orders/4', 'three pears'));
+  t.strictSame(await found(store), ['repeated-write main orders/4']);
+});
+
 t.test('an update that is repeated after a lost response inserts twice', async (t) => {
   await using store = await openInMemory({});
   const lists = store.values<string[]>('lists/');

@@ -96,9 +96,9 @@ export function kvCalls(member: ServedMember, access: Access): readonly Implemen
       });
     }),
     onServerStream(KV.rangeStream, (request, call) => {
-      const parts = streamRange(member, sourceOf(call, request), request);
+      const stream = streamRange.bind(undefined, member, sourceOf(call, request), request);
       const tap = access.tapOf(call);
-      return tap === undefined ? parts : tappedStream(tap, toRangeOperation(request), parts);
+      return tap === undefined ? stream() : tappedStream(tap, toRangeOperation(request), stream);
     }),
     onUnary(KV.put, (request, call) =>
       run(call, txnOf(toPut(request)), ({ revision, results }) => {
@@ -140,6 +140,7 @@ async function* streamRange(
   member: ServedMember,
   source: RangeSource,
   request: Of<typeof RangeRequest>,
+  onRead?: (revision: Revision) => void,
 ): AsyncGenerator<RangePart> {
   const operation = toRangeOperation(request);
   // A stream is in ascending key order, so a request may ask for that.
@@ -149,6 +150,7 @@ async function* streamRange(
   }
   if (operation.countOnly) {
     const { revision, ...found } = await readRange(source, operation, request.serializable);
+    onRead?.(revision);
     yield { rangeResponse: { header: headerOf(member, revision), ...toRange(found) } };
     return;
   }
@@ -157,6 +159,7 @@ async function* streamRange(
   let kvs: readonly KeyValue[] = [];
   for await (const page of readPages(source, operation, request.serializable)) {
     first ??= { revision: page.revision, count: page.count ?? 0 };
+    onRead?.(first.revision);
     more = page.more;
     if (page.keyValues.length === 0) continue;
     for (const part of inParts(page.keyValues, pairBytes, PART_BYTES)) {
@@ -172,10 +175,13 @@ async function* streamRange(
 async function* tappedStream(
   tap: Tap,
   operation: RangeOperation,
-  parts: AsyncGenerator<RangePart>,
+  stream: (onRead: (revision: Revision) => void) => AsyncGenerator<RangePart>,
 ): AsyncGenerator<RangePart> {
+  let revision = 0 as Revision;
+  const parts = stream((read) => (revision = read));
   try {
-    const { first } = await tap.read(operation, async () => ({ first: await parts.next() }));
+    const read = () => parts.next().then((first) => ({ first, revision }));
+    const { first } = await tap.read(operation, read);
     if (first.done !== true) yield first.value;
     yield* parts;
   } finally {

@@ -5,7 +5,7 @@ import type { WatchEvent } from '../../kv';
 import { isUnknown, type Change, type Commit, type SeenRequest } from './detector';
 import type { SeenResponse } from './detector';
 import { contains, toSpan } from './keys';
-import { hasChanged, type Step } from './steps';
+import { hasChanged, type Step } from '../steps';
 
 const WAITING = { maxSize: 16 * 2 ** 20 } as const;
 /** The writes that each change is compared with. */

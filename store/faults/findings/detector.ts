@@ -3,7 +3,7 @@ import type { WatchEvent } from '../../kv';
 import type { StoreFinding, StoreOperation } from '../contract';
 import type { SeenCall, SeenFailure, SeenResult } from '../sighting';
 import type { Span } from './keys';
-import type { Step } from './steps';
+import type { Step } from '../steps';
 
 /** A request. It holds the client's values, so a detector keeps only parts of it. */
 export interface SeenRequest {
@@ -24,6 +24,8 @@ export interface SeenResponse {
   readonly request: SeenRequest;
   readonly result: SeenResult | undefined;
   readonly failure: SeenFailure | undefined;
+  /** A fault has kept it back, so its client may have given up. */
+  readonly wasHeld: boolean;
   /** The steps that ran, or without a result those that may have. */
   readonly steps: readonly Step[];
   readonly timeMs: number;

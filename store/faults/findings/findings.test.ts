@@ -177,6 +177,12 @@ check(['repeated-write a orders/2'], {
     s.put('a', 'orders/1', ORDER, { dies: true });
     s.put('a', 'orders/2', ORDER);
   },
+  'after the retry of a held write': (s) => {
+    s.put('a', 'orders/8', 'two apples', { wasHeld: true });
+    s.put('a', 'orders/9', 'two apples');
+    s.put('a', 'orders/1', ORDER, LOST);
+    s.put('a', 'orders/2', ORDER);
+  },
   'a short value among many others': (s) => {
     repeat(10, (i) => s.put('a', `orders/1${i}`, `${i}`));
     s.put('a', 'orders/1', '77', LOST);
@@ -202,6 +208,20 @@ check([], {
   'an idempotent put': (s) => {
     s.put('a', 'n', ORDER, LOST);
     s.put('a', 'n', ORDER);
+  },
+  'an equal value after an answered retry': (s) => {
+    s.put('a', 'orders/1', ORDER, LOST);
+    s.put('a', 'orders/1', ORDER);
+    s.put('a', 'orders/2', ORDER);
+  },
+  'an equal value after a lost comparison': (s) => {
+    s.put('a', 'orders/1', ORDER, { ...LOST, ifAbsent: true });
+    s.send('a', 'orders/1', ORDER, { ifAbsent: true })('lost');
+    s.put('a', 'orders/2', ORDER);
+  },
+  'an equal value after a held response, which may have arrived': (s) => {
+    s.put('a', 'orders/1', ORDER, { wasHeld: true });
+    s.put('a', 'orders/2', ORDER);
   },
   'a first attempt without effect': (s) => {
     s.send('a', 'orders/1', ORDER)(TIMEOUT);
@@ -276,6 +296,7 @@ check(['retry-without-pause a n'], {
 
 check([], {
   'a short pause': (s) => fail(s, 2000, () => 5),
+  timeouts: (s) => repeat(2000, () => s.send('a', 'n', '1')(TIMEOUT)),
   'a short run': (s) => fail(s, 99, () => 2.8),
   "a library's three attempts": (s) => fail(s, 2000, (i) => (i % 4 === 3 ? 20 : 0)),
   'a bunch of workers': (s) => fail(s, 3000, (i) => (i % 500 === 499 ? 60 : 0)),

@@ -54,7 +54,8 @@ export class HastyRetries implements Detector {
     if (attempt === undefined) return;
     this.#pending.delete(requestId);
     const { id, client, operation, span } = attempt;
-    if (failure === undefined) {
+    // A real timeout paces its retry. Only an injected one comes at once.
+    if (failure === undefined || failure.outcome === 'unknown') {
       this.#runs.onSuccess(id);
       return;
     }

@@ -39,6 +39,8 @@ interface Suspect extends Moment {
   readonly ofKey: Writers;
   /** Only for a write that created its key. */
   readonly ofFamily: Writers | undefined;
+  /** Likewise, but with any value. */
+  readonly ofNames: Writers | undefined;
 }
 
 /** A client's locks at one of its writes. */
@@ -71,13 +73,15 @@ export class LocklessWrites implements Detector {
       const ofKey = this.#writersOf(`key ${key}`);
       const isNew = event.previous === undefined;
       const ofFamily = isNew ? this.#writersOf(kindOf(key, event)) : undefined;
+      const ofNames = isNew ? this.#writersOf(`names ${familyOf(key)}`) : undefined;
       const write = { revision, timeMs, key };
       // Any client may submit what only the holder then changes.
       note(ofKey, client, held, write, isBlind && !isNew ? relied : undefined);
       if (ofFamily) note(ofFamily, client, held, write, isBlind ? relied : undefined);
+      if (ofNames) note(ofNames, client, held, write, relied);
       const verb = event.kind === 'put' ? 'wrote' : 'deleted';
       for (const entry of isBlind ? gone : []) {
-        this.#suspect({ ...write, entry, verb, sentMs, held, ofKey, ofFamily });
+        this.#suspect({ ...write, entry, verb, sentMs, held, ofKey, ofFamily, ofNames });
       }
     }
   }
@@ -117,6 +121,8 @@ function standingOf(entries: readonly Entry[], sentAt: number, revision: number)
   // A client that has acquired the lock again has noticed its loss, or has been restarted.
   const ended = entries.filter(
     (it) =>
+      // A waiter has no lock to lose.
+      it.held !== undefined &&
       endOf(it) < revision &&
       endOf(it) >= (lastAcquired.get(it.lock.name) ?? 0) &&
       !held.includes(it.lock.name),
@@ -163,7 +169,7 @@ function isUnprotected(writers: Writers, { entry: { lock }, held }: Suspect): bo
 }
 
 function isRefuted(suspect: Suspect): boolean {
-  return isUnprotected(suspect.ofKey, suspect);
+  return [suspect.ofKey, suspect.ofFamily].some((it) => it && isUnprotected(it, suspect));
 }
 
 /**
@@ -171,10 +177,11 @@ function isRefuted(suspect: Suspect): boolean {
  * family one of several, since each client may well note its role in a key of its own.
  */
 function proofOf(suspect: Suspect): Fact | undefined {
-  const { entry, ofKey, ofFamily } = suspect;
+  const { entry, ofKey, ofFamily = [], ofNames } = suspect;
   if (!entry.lock.isConfirmed || !isLost(entry) || isRefuted(suspect)) return undefined;
-  const isOfFamily = ofFamily !== undefined && !isUnprotected(ofFamily, suspect);
-  for (const [client, { under }] of [...ofKey, ...(isOfFamily ? ofFamily : [])]) {
+  // If any contender may create such a key, the holder's change of it says nothing of its creation.
+  const isSubmitted = ofNames !== undefined && isUnprotected(ofNames, suspect);
+  for (const [client, { under }] of [...(isSubmitted ? [] : ofKey), ...ofFamily]) {
     const write = under.get(entry.lock.name);
     if (write === undefined || client === entry.client) continue;
     if (write.key !== suspect.key && !write.isOneOfMany) continue;

@@ -16,6 +16,30 @@ void t.test('the oldest key of a queue holds its lock', (t) => {
   t.end();
 });
 
+void t.test('a waiter does not hold the lock of a holder whose changes were lost', (t) => {
+  const s = new Scene();
+  const leaseId = s.enqueue('a', 'lock');
+  s.see({ kind: 'changes-lost', revision: s.revision });
+  s.enqueue('b', 'lock');
+  t.strictSame(s.holders(), []);
+  s.read('b', 'lock/', 'createRevision', () => s.expire(leaseId));
+  t.strictSame(s.holders(), ['b lock'], 'a late response does not bring the holder back');
+  t.end();
+});
+
+void t.test('a waiter does not hold the lock of a client that is not seen', (t) => {
+  const s = new Scene();
+  const leaseId = s.grant('a');
+  s.revoke('b', s.enqueue('b', 'lock'));
+  s.putUnseen(`lock/${leaseId.slice(-4)}`, leaseId);
+  const own = s.grant('b');
+  s.put('b', `lock/${own.slice(-4)}`, '', { leaseId: own });
+  t.strictSame(s.holders(), []);
+  s.expire(leaseId);
+  t.strictSame(s.holders(), ['b lock']);
+  t.end();
+});
+
 void t.test('shared Web Locks are held together, and do not overtake', (t) => {
   const s = new Scene();
   const leases = ['shared', 'shared', 'exclusive', 'shared'].map((mode, i) =>
@@ -111,7 +135,24 @@ check(['write-without-lock a log/3'], {
   },
 });
 
+/** `c` waits, and submits a job. `a` loses the lock and submits one, which `b` then changes. */
+function submit(s: Scene, earlier: string): void {
+  takeOver(s);
+  s.enqueue('c', 'lock');
+  s.put('c', 'jobs/16', earlier);
+  s.put('a', 'jobs/17', 'new');
+  s.put('b', 'jobs/17', 'done');
+}
+
 check([], {
+  'a new key of a family that waiters create too': (s) => submit(s, 'new'),
+  'a new key of a family that waiters create with other values': (s) => submit(s, 'urgent'),
+  'a waiter whose entry has expired': (s) => {
+    s.enqueue('b', 'lock');
+    s.expire(s.enqueue('a', 'lock'));
+    s.put('a', 'jobs/17', 'new');
+    s.put('b', 'jobs/17', 'done');
+  },
   'a fenced write': (s) => {
     takeOver(s);
     s.put('a', 'n', '3', { if: 'epoch' });

@@ -16,7 +16,7 @@ import { isUnknown, type Change, type Detector, type SeenRequest } from './detec
 import type { SeenResponse } from './detector';
 import { contains, keyId, showKey, toSpan } from './keys';
 import type { Moment } from './report';
-import { hasChanged, type Step } from './steps';
+import { hasChanged, type Step } from '../steps';
 
 const TABLE_MAX = 5000;
 const CLIENTS_MAX = 500;
@@ -31,6 +31,7 @@ export interface Lock {
 
 interface Claim {
   readonly lock: Lock;
+  /** Empty if the request was not seen. Such an entry only keeps its place in the queue. */
   readonly client: string;
   readonly isShared: boolean;
 }
@@ -39,11 +40,12 @@ interface Claim {
 export interface Entry extends Claim {
   readonly key: string;
   readonly leaseId: string;
+  readonly createRevision: number;
   /** The pending requests by which its client may release it. */
   readonly releases: Set<number>;
   /** The client has released it, or may have. */
   isReleased: boolean;
-  held?: Moment;
+  held?: Moment | undefined;
   deleted?: Moment;
 }
 
@@ -67,6 +69,9 @@ export class Locks implements Detector {
   /** The entries that exist, by key, and by their lock's name with the oldest first. */
   readonly #existing = new Map<string, Entry>();
   readonly #queues = new Map<string, Entry[]>();
+  /** When each key was last deleted. A response may show a key that the changes have ended. */
+  readonly #deletions = new RecentTable<string, number>(TABLE_MAX);
+  #revision = 0;
 
   /** A client's last entries. */
   entriesOf(client: string): readonly Entry[] {
@@ -74,7 +79,9 @@ export class Locks implements Detector {
   }
 
   holders(): HeldLock[] {
-    const held = this.#existing.values().filter((it) => it.lock.isConfirmed && it.held);
+    const held = this.#existing
+      .values()
+      .filter((it) => it.lock.isConfirmed && it.held && it.client);
     return Array.from(held, ({ client, lock, key, leaseId }) => {
       const ttlSeconds = this.#ttlSeconds.get(leaseId) ?? 0;
       return { client, name: showKey(lock.name), key: showKey(key), leaseId, ttlSeconds };
@@ -111,14 +118,21 @@ export class Locks implements Detector {
     for (const entry of this.entriesOf(request.client)) {
       if (entry.releases.delete(request.id) && isRelease) entry.isReleased = true;
     }
+    for (const { operation, result: own } of steps) {
+      if (operation.kind !== 'range' || own?.kind !== 'range' || operation.revision !== 0) continue;
+      if (operation.selection?.sortBy !== 'createRevision') continue;
+      for (const keyValue of own.keyValues) this.#noteQueued(keyValue, response);
+    }
   }
 
   onChange({ revision, timeMs, events }: Change): void {
     const moment = { revision, timeMs };
     const changed = new Set<string>();
+    this.#revision = revision;
     for (const { kind, keyValue } of events) {
       const key = keyId(keyValue.key);
       const known = this.#existing.get(key);
+      if (kind === 'delete') this.#deletions.set(key, revision);
       if (kind === 'put' && known?.leaseId === keyValue.leaseId) continue;
       if (known !== undefined) {
         // A key that moves to another lease may have been handed over.
@@ -127,8 +141,12 @@ export class Locks implements Detector {
         this.#remove(known);
         changed.add(known.lock.name);
       }
-      const entry = kind === 'put' ? this.#add(key, keyValue) : undefined;
-      if (entry !== undefined) changed.add(entry.lock.name);
+      if (kind === 'delete') continue;
+      const seen = keyValue.version === 1 ? this.#claims.get(keyValue.leaseId + key) : undefined;
+      const claim = seen ?? (namesLease(keyValue) ? this.#claimOf('', keyValue) : undefined);
+      if (claim === undefined) continue;
+      this.#add(claim, keyValue);
+      changed.add(claim.lock.name);
     }
     for (const name of changed) grant(this.#queues.get(name) ?? [], moment);
   }
@@ -139,35 +157,55 @@ export class Locks implements Detector {
 
   #noteClaim(client: string, { operation, conditions }: Step): void {
     if (operation.kind !== 'put' || operation.leaseId === NO_ID) return;
-    const key = keyId(operation.key);
     const isQueue = namesLease(operation);
     if (!isQueue && !conditions.some((it) => requiresAbsence(it, operation.key))) return;
-    const isWebLock = isQueue && isInRange(operation.key, WEB_LOCKS_RANGE);
+    const claim = this.#claimOf(client, operation);
+    const { lock } = claim;
+    if (lock.contenders.size < CLIENTS_MAX) lock.contenders.add(client);
+    lock.isConfirmed ||= !isQueue && lock.contenders.size > 1;
+    this.#claims.set(operation.leaseId + keyId(operation.key), claim);
+  }
+
+  /** Adds an entry that a read of its queue has shown, unless the changes tell of it. */
+  #noteQueued(keyValue: KeyValue, { request, timeMs }: SeenResponse): void {
+    const { leaseId, createRevision } = keyValue;
+    const key = keyId(keyValue.key);
+    const revision = Math.max(this.#revision, request.revision);
+    if (this.#existing.has(key) || !namesLease(keyValue)) return;
+    if ((this.#deletions.get(key) ?? 0) > createRevision) return;
+    if (createRevision > revision && this.#claims.has(leaseId + key)) return;
+    const claim = this.#claimOf('', keyValue);
+    this.#add(claim, keyValue);
+    grant(this.#queues.get(claim.lock.name) ?? [], { revision, timeMs });
+  }
+
+  #claimOf(client: string, pair: Pick<KeyValue, 'key' | 'leaseId'>): Claim {
+    const key = keyId(pair.key);
+    const isQueue = namesLease(pair);
+    const isWebLock = isQueue && isInRange(pair.key, WEB_LOCKS_RANGE);
     const queue = key.slice(0, key.lastIndexOf('/'));
     const name = isWebLock ? queue.slice(0, queue.lastIndexOf('/')) : isQueue ? queue : key;
     const lock = this.#queues.get(name)?.[0]?.lock ??
       this.#locks.get(name) ?? { name, contenders: new Set(), isConfirmed: isWebLock };
     this.#locks.set(name, lock);
-    if (lock.contenders.size < CLIENTS_MAX) lock.contenders.add(client);
-    lock.isConfirmed ||= !isQueue && lock.contenders.size > 1;
-    const isShared = isWebLock && queue.endsWith('/shared');
-    this.#claims.set(operation.leaseId + key, { lock, client, isShared });
+    return { lock, client, isShared: isWebLock && queue.endsWith('/shared') };
   }
 
-  #add(key: string, { leaseId, version }: KeyValue): Entry | undefined {
-    const claim = this.#claims.get(leaseId + key);
-    if (claim === undefined || version !== 1) return undefined;
+  #add(claim: Claim, { key: bytes, leaseId, createRevision }: KeyValue): void {
     if (this.#existing.size >= TABLE_MAX) this.#forgetOne();
-    const entry: Entry = { ...claim, key, leaseId, releases: new Set(), isReleased: false };
+    const key = keyId(bytes);
+    const created = { ...claim, key, leaseId, createRevision };
+    const entry: Entry = { ...created, releases: new Set(), isReleased: false };
     this.#existing.set(key, entry);
-    this.#queues.getOrInsert(claim.lock.name, []).push(entry);
+    const queue = this.#queues.getOrInsert(claim.lock.name, []);
+    queue.splice(queue.findLastIndex((it) => it.createRevision <= createRevision) + 1, 0, entry);
+    if (claim.client === '') return;
     const own = [...this.entriesOf(claim.client), entry];
     if (own.length > ENTRIES_PER_CLIENT_MAX) {
       const spare = own.findIndex((it) => it.deleted !== undefined || !it.lock.isConfirmed);
       own.splice(Math.max(0, spare), 1);
     }
     this.#byClient.set(claim.client, own);
-    return entry;
   }
 
   /** Makes room. Forgetting a holder would make its successor seem to hold the lock. */
@@ -186,10 +224,13 @@ export class Locks implements Detector {
   }
 }
 
+/** An entry that turns out to have a predecessor has never held the lock. */
 function grant(queue: readonly Entry[], moment: Moment): void {
+  let areAllShared = true;
   for (const [i, entry] of queue.entries()) {
-    if (i === 0 || entry.isShared) entry.held ??= moment;
-    if (!entry.isShared) return;
+    areAllShared &&= entry.isShared;
+    if (i === 0 || areAllShared) entry.held ??= moment;
+    else entry.held = undefined;
   }
 }
 

@@ -4,6 +4,7 @@
  * earlier one, and only if its content is unlikely to recur by chance.
  */
 import { RecentTable } from '../../../base/findings/recent-table';
+import type { RangeOrKey } from '../../key-range';
 import type { WatchEvent } from '../../kv';
 import type { StoreFinding } from '../contract';
 import { isUnknown, type Commit, type Detector, type SeenResponse } from './detector';
@@ -47,6 +48,7 @@ interface Write extends Moment {
   /** What its client was told, if that left the outcome unknown. */
   readonly doubt: string | undefined;
   readonly toldMs: number;
+  readonly wasHeld: boolean;
 }
 
 interface Suspect {
@@ -68,25 +70,33 @@ export class RepeatedWrites implements Detector {
   readonly #told = new RecentTable<string, true>(TABLE_MAX);
   /** When a client has last read or deleted a key by its name. */
   readonly #known = new RecentTable<string, number>(TABLE_MAX);
+  /** When a client has last put or compared a key, and learnt the outcome. */
+  readonly #settled = new RecentTable<string, number>(TABLE_MAX);
   readonly #suspects: Suspect[] = [];
 
   onResponse(response: SeenResponse): void {
     const { request, result, steps } = response;
     if (result?.kind !== 'keys' || isUnknown(response)) return;
     if (request.writeId !== undefined) this.#told.set(request.writeId, true);
+    const note = (table: RecentTable<string, number>, range: RangeOrKey): void => {
+      if ('key' in range) table.set(`${request.client}\0${keyId(range.key)}`, request.timeMs);
+    };
     for (const { operation } of steps) {
-      if (operation.kind === 'put' || !('key' in operation.range)) continue;
-      this.#known.set(`${request.client}\0${keyId(operation.range.key)}`, request.timeMs);
+      if (operation.kind === 'put') note(this.#settled, operation);
+      else note(this.#known, operation.range);
     }
+    const compares = request.call.kind === 'keys' ? request.call.txn.compare : [];
+    for (const { range } of compares) note(this.#settled, range);
   }
 
   onCommit(commit: Commit): void {
     const { revision, timeMs, response } = commit;
     const { client, writeId } = response.request;
     const doubt = isUnknown(response) ? (response.failure?.code ?? 'no response') : undefined;
+    const { timeMs: toldMs, wasHeld } = response;
     for (const event of commit.events) {
       const key = keyId(event.keyValue.key);
-      const write = { revision, timeMs, client, key, writeId, doubt, toldMs: response.timeMs };
+      const write = { revision, timeMs, client, key, writeId, doubt, toldMs, wasHeld };
       for (const effect of effectsOf(event)) this.#note(effect, write, event, commit);
       if (commit.isConditional(key)) this.#conditional.set(key, write);
     }
@@ -118,7 +128,9 @@ export class RepeatedWrites implements Detector {
     if (first === undefined || !effect.mayDouble) return;
     if (kind === 'creation' && first.key === second.key) return;
     if (!this.#isRetry(kind, first, commit)) {
-      scope.isRepetitive = true;
+      // The client may or may not have got a held response, which can also follow the retry's.
+      const mayBeRetry = first.client === second.client && (first.wasHeld || second.wasHeld);
+      scope.isRepetitive ||= !mayBeRetry;
       return;
     }
     const last = this.#conditional.get(second.key);
@@ -140,8 +152,12 @@ export class RepeatedWrites implements Detector {
     if (doubt === undefined || request.client !== client) return false;
     if (writeId !== undefined && this.#told.has(writeId)) return false;
     if (request.timeMs < toldMs || request.timeMs - toldMs > RETRY_MS) return false;
+    const isSince = (table: RecentTable<string, number>): boolean =>
+      (table.get(`${client}\0${key}`) ?? -Infinity) >= toldMs;
+    // The retry of any other kind is itself a put of the first key.
+    if (kind === 'creation' && isSince(this.#settled)) return false;
     // An insertion needs a read in any case.
-    return kind === 'insertion' || (this.#known.get(`${client}\0${key}`) ?? -Infinity) < toldMs;
+    return kind === 'insertion' || !isSince(this.#known);
   }
 }
 

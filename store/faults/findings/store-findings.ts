@@ -17,7 +17,7 @@ import { toSpan } from './keys';
 import { LocklessWrites } from './lockless-writes';
 import { Locks } from './locks';
 import { RepeatedWrites } from './repeated-writes';
-import { stepsOf } from './steps';
+import { stepsOf } from '../steps';
 import { WatchGaps } from './watch-gaps';
 
 const PENDING = { maxSize: 64 * 2 ** 20 } as const;
@@ -111,14 +111,14 @@ export class StoreFindings {
     for (const each of this.#detectors) each.onRequest?.(request);
   }
 
-  #onResponse({ id, result, failure }: Of<'response'>, timeMs: number): void {
+  #onResponse({ id, result, failure, wasHeld = false }: Of<'response'>, timeMs: number): void {
     const request = this.#pending.get(id);
     if (request === undefined) return;
     this.#pending.delete(id);
     const { call } = request;
     const hasRun = call.kind === 'keys' && result?.kind === 'keys';
     const steps = hasRun ? stepsOf(call.txn, result.result) : request.steps;
-    const response = { request, result, failure, steps, timeMs };
+    const response = { request, result, failure, wasHeld, steps, timeMs };
     for (const each of this.#detectors) each.onResponse?.(response);
     const watch = this.#watches.get(id);
     if (watch !== undefined && result?.kind === 'watch' && failure === undefined) {

@@ -24,6 +24,7 @@ interface PutOptions {
   readonly failure?: SeenFailure;
   /** The member dies before it responds. */
   readonly dies?: boolean;
+  readonly wasHeld?: boolean;
 }
 
 /** A key that ends with a slash is a prefix. */
@@ -72,7 +73,7 @@ export class Scene {
 
   /** Sends a put. The result lets it take effect, or fails it. */
   send(client: string, key: string, text: string, options: PutOptions = {}) {
-    const { leaseId = NO_ID, writeId, failure, dies } = options;
+    const { leaseId = NO_ID, writeId, failure, dies, wasHeld = false } = options;
     const put = { key: utf8(key), value: utf8(text), leaseId };
     const compared = options.ifAbsent === true ? key : options.if;
     const compare = compared === undefined ? [] : [this.#compare(compared, options)];
@@ -96,9 +97,18 @@ export class Scene {
       };
       this.#keys.set(key, keyValue);
       const result = this.#result({ kind: 'put', previous: undefined });
-      const outcome = dies === true ? {} : { result, ...(failure && { failure }) };
+      const outcome = dies === true ? {} : { result, wasHeld, ...(failure && { failure }) };
       this.#commit([{ kind: 'put', keyValue, previous }], { kind: 'response', id, ...outcome });
     };
+  }
+
+  /** Creates a key without a request. */
+  putUnseen(key: string, leaseId: string): void {
+    const at = ++this.revision as Revision;
+    const revisions = { createRevision: at, modRevision: at, version: 1 };
+    const keyValue = { key: utf8(key), value: utf8(''), leaseId, ...revisions };
+    this.#keys.set(key, keyValue);
+    this.#commit([{ kind: 'put', keyValue, previous: undefined }]);
   }
 
   delete(client: string, key: string): void {
@@ -109,11 +119,18 @@ export class Scene {
     this.#commit(events, { kind: 'response', id, result });
   }
 
-  read(client: string, key: string, sortBy: 'key' | 'createRevision' = 'key'): void {
+  read(
+    client: string,
+    key: string,
+    sortBy: 'key' | 'createRevision' = 'key',
+    meanwhile?: () => void,
+  ): void {
     const read = { revision: 0 as Revision, limit: 0, keysOnly: false, countOnly: false };
     const call = keysCall({ kind: 'range', range: rangeOf(key), ...read, selection: { sortBy } });
     const id = this.request(client, 'list', call);
-    const result = this.#result({ kind: 'range', keyValues: [], more: false, count: 0 });
+    const keyValues = [...this.#keys].flatMap(([name, it]) => (name.startsWith(key) ? [it] : []));
+    const result = this.#result({ kind: 'range', keyValues, more: false, count: 0 });
+    meanwhile?.();
     this.see({ kind: 'response', id, result });
   }
 

@@ -34,6 +34,7 @@ interface Tracked {
   readonly request: LoggedRequest;
   /** What the store did, once that is known. */
   result?: SeenResult | undefined;
+  wasHeld?: true;
   watch?: OpenWatch;
 }
 
@@ -138,6 +139,7 @@ export class MemberSession implements MemberPort {
     for (const fault of result !== undefined && hasWritten(result) ? faults.all : []) {
       if (lost !== undefined || !fault.firesOn(request, 'commit')) continue;
       if (fault.spec.action === 'commit-then-hold') {
+        tracked.wasHeld = true;
         await fault.hold(request.shown, this.#closed.signal);
       } else lost = { code: 'STORE_TIMEOUT', faultId: fault.id };
     }
@@ -161,10 +163,10 @@ export class MemberSession implements MemberPort {
     this.#host.publish({ kind: 'watch-end', id: tracked.id, ...(failure && { failure }) });
   }
 
-  #respond({ id, request, result }: Tracked, failure?: SeenFailure): void {
+  #respond({ id, request, result, wasHeld }: Tracked, failure?: SeenFailure): void {
     const outcome = { ...(result && { result }), ...(failure && { failure }) };
     request.settle(outcome);
-    this.#host.publish({ kind: 'response', id, ...outcome });
+    this.#host.publish({ kind: 'response', id, ...outcome, ...(wasHeld && { wasHeld }) });
   }
 }
 

@@ -79,9 +79,7 @@ export class MemberFollowing {
     const [latest = list] = this.#latest ?? [];
     // A new member may have taken the address of a former one.
     const others = unadvertised(this.#doubtful, latest);
-    const hasProxy = this.#doubtful.some(
-      (address, i) => others.includes(address) && isFromMember(responses[i], latest),
-    );
+    const hasProxy = hasProxyResponded(this.#doubtful, responses, latest);
     if (hasProxy && this.isFollowing) this.#host.forgetMembers();
     this.#state = hasProxy ? 'keeps' : 'follows';
     this.#doubtful = hasProxy ? [] : others;
@@ -95,8 +93,18 @@ export function unadvertised(endpoints: readonly string[], list: MemberList): re
   return endpoints.filter((each) => !advertised.has(each.toLowerCase()));
 }
 
+/** Whether an unadvertised endpoint has responded as a member. `responses` are in their order. */
+export function hasProxyResponded(
+  endpoints: readonly string[],
+  responses: readonly (MemberList | undefined)[],
+  list: MemberList,
+): boolean {
+  const others = unadvertised(endpoints, list);
+  return endpoints.some((each, i) => others.includes(each) && isFromMember(responses[i], list));
+}
+
 /** A member that has not announced its client URLs yet may be at the address that was asked. */
-export function isFromMember(response: MemberList | undefined, { members }: MemberList): boolean {
+function isFromMember(response: MemberList | undefined, { members }: MemberList): boolean {
   const member = members.find(({ memberId }) => memberId === response?.memberId);
   return member !== undefined && addressesOf(member).length > 0;
 }

@@ -2,12 +2,15 @@
 import { storeError, type StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import { WIRE_LIMITS } from '../flow-control';
-import type { WatchBody } from './request-body';
+import type { RequestBody, WatchBody } from './request-body';
 import type { ServerContext } from './server-context';
 import { ServerWatch, type WatchOutlet } from './server-watch';
 import { WatchGuard } from './watch-guard';
 import type { WatchHandle, WatchSink, WatchSource } from './watch-source';
 import { expectStoreError, toWireFailure } from '../wire-failure';
+
+/** The requests whose responses tell a client the store's state. */
+const READS: readonly RequestBody['kind'][] = ['get', 'list', 'count', 'txn', 'currentRevision'];
 
 interface Outlet extends WatchOutlet {
   sayGoodbye(): void;
@@ -18,6 +21,8 @@ export class ConnectionWatches {
   readonly #outlet: Outlet;
   readonly #context: ServerContext;
   readonly #watches = new Map<number, ServerWatch>();
+  /** The watches from now whose start is not fixed yet, because a tap has not admitted them. */
+  readonly #unstarted = new Map<number, PromiseWithResolvers<void>>();
 
   constructor(outlet: Outlet, context: ServerContext) {
     this.#outlet = outlet;
@@ -26,6 +31,12 @@ export class ConnectionWatches {
 
   get size(): number {
     return this.#watches.size;
+  }
+
+  /** What a request must wait for. A read that overtook a watch from now would leave a gap. */
+  startsBefore({ kind }: RequestBody): Promise<unknown> | undefined {
+    if (this.#unstarted.size === 0 || !READS.includes(kind)) return undefined;
+    return Promise.all(this.#unstarted.values().map(({ promise }) => promise));
   }
 
   open(id: number, body: WatchBody): void {
@@ -54,9 +65,12 @@ export class ConnectionWatches {
     const watch = new ServerWatch(id, this.#outlet, { fragments, trace });
     // A watch whose id is used again could never be closed.
     this.#watches.get(id)?.close();
+    this.forget(id);
     this.#watches.set(id, watch);
+    if (tap !== undefined && startRevision === 0) this.#unstarted.set(id, Promise.withResolvers());
     const begin = (sink: WatchSink, source: Pick<WatchSource, 'openWatch'>): WatchHandle => {
       const start = tap === undefined ? guarded.startRevision : firstRevision();
+      this.#releaseReads(id);
       trace?.openWatch();
       // Written first: the store may offer while the watch is being opened.
       this.#outlet.write(id, { kind: 'watchStarted', startRevision: start });
@@ -95,13 +109,14 @@ export class ConnectionWatches {
 
   cancel(id: number): void {
     this.#watches.get(id)?.close();
-    this.#watches.delete(id);
+    this.forget(id);
     this.#outlet.write(id, { kind: 'watchEnded', failure: undefined });
   }
 
   /** Drops a watch that has ended by itself. */
   forget(id: number): void {
     this.#watches.delete(id);
+    this.#releaseReads(id);
   }
 
   /** Lets the watches send again, once the link has room. */
@@ -112,5 +127,11 @@ export class ConnectionWatches {
   close(): void {
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
+    for (const id of this.#unstarted.keys()) this.#releaseReads(id);
+  }
+
+  #releaseReads(id: number): void {
+    this.#unstarted.get(id)?.resolve();
+    this.#unstarted.delete(id);
   }
 }

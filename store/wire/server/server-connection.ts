@@ -249,8 +249,9 @@ export class ServerConnection implements LinkHandler, WatchOutlet {
       return;
     }
     this.#requests += 1;
+    const call = (): Promise<ServerBody> => this.#call(id, body, access.unmasked(attempt), trace);
     // A bug is rethrown as an unhandled rejection, which must end the process (R95).
-    void this.#call(id, body, access.unmasked(attempt), trace).then(
+    void (this.#watches.startsBefore(body)?.then(call) ?? call()).then(
       (answer) => this.#settle(id, body.kind, access.response(answer), trace),
       (error: unknown) =>
         this.#settle(id, body.kind, access.failure(expectStoreError(error)), trace),

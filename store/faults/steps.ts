@@ -1,5 +1,5 @@
 /** Flattens a transaction into its reads and writes. */
-import type { Compare, Operation, OperationResult, Txn, TxnResult } from '../../kv';
+import type { Compare, Operation, OperationResult, Txn, TxnResult } from '../kv';
 
 /** An operation other than a nested transaction. */
 export interface Step {
