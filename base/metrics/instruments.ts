@@ -3,7 +3,7 @@
  * to plugins. Label values are positional, in the order of `labelNames`.
  */
 import * as prom from '../bundled/prom-client';
-import { readSeries, readTexts } from './sync-read';
+import { readSeries, readTexts, seriesKey, tryIncrement, tryObserve } from './stored-series';
 
 export interface MetricOptions {
   readonly name: string;
@@ -46,10 +46,13 @@ export class Counter {
   series(labels: readonly string[] = []): CounterSeries {
     const child = this.#metric.labels(...labels);
     const read = (): number => this.value(labels);
+    const key = seriesKey(this.#metric, labels);
     child.inc(0);
     return {
       labels,
-      increment: (by) => child.inc(by),
+      increment: (by = 1) => {
+        if (!tryIncrement(this.#metric, key, by)) child.inc(by);
+      },
       get value() {
         return read();
       },
@@ -124,12 +127,14 @@ export class Gauge {
 export class Histogram {
   readonly #metric: prom.Histogram;
   readonly #options: HistogramOptions;
+  readonly #boundKeys: readonly string[];
 
   /** @internal */
   constructor(options: HistogramOptions, registry: prom.Registry) {
     const buckets = [...options.buckets];
     this.#metric = new prom.Histogram({ ...configuration(options, registry), buckets });
     this.#options = options;
+    this.#boundKeys = buckets.map(String);
   }
 
   /** Returns the series of these labels, which is exposed from now on. */
@@ -137,12 +142,15 @@ export class Histogram {
     const { labelNames = [], buckets } = this.#options;
     const metric = this.#metric;
     const child = metric.labels(...labels);
+    const key = seriesKey(metric, labels);
     if (readSeries(metric, labels) === undefined) {
       metric.zero(Object.fromEntries(labelNames.map((name, at) => [name, labels[at]])));
     }
     return {
       labels,
-      observe: (value) => child.observe(value),
+      observe: (value) => {
+        if (!tryObserve(metric, key, this.#boundKeys, value)) child.observe(value);
+      },
       get sum() {
         return readSeries(metric, labels)?.sum ?? 0;
       },

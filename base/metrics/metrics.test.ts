@@ -56,6 +56,23 @@ t.test('a wrong number of labels and a name declared twice are bugs', (t) => {
   t.end();
 });
 
+t.test('a bound series rejects invalid values, and restarts after its removal', (t) => {
+  const registry = new MetricsRegistry();
+  const counter = registry.counter({ name: 'c', help: 'C.', labelNames: ['a'] }).series(['1']);
+  const histogram = registry.histogram({ name: 'h', help: 'H.', buckets: [1] }).series();
+  t.throws(() => counter.increment(-1), /decrease a counter/);
+  t.throws(() => histogram.observe(NaN), /not a valid number/);
+  for (let life = 0; life < 2; life++) {
+    for (const value of [1, 2]) {
+      counter.increment(value);
+      histogram.observe(value);
+    }
+    t.same([counter.value, histogram.counts, histogram.sum], [3, [1, 1], 3]);
+    registry.removeSeries(() => true);
+  }
+  t.end();
+});
+
 t.test('synchronous reads agree with what prom-client serves', async (t) => {
   const registry = new MetricsRegistry();
   const labelNames = ['z', 'a'];

@@ -7,7 +7,7 @@ import {
   type HistogramOptions,
   type MetricOptions,
 } from './instruments';
-import { readAllSeries, type StoredSeries } from './sync-read';
+import { readAllSeries, type StoredSeries } from './stored-series';
 
 /** The metrics of one server. Declaring a name twice throws. */
 export class MetricsRegistry {

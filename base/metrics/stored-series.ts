@@ -1,6 +1,6 @@
 /**
- * Synchronous reads of prom-client metrics. `ApiServer.metrics` offers them, but prom-client's own
- * reads all return promises. Only this file relies on its internals; a test compares the two.
+ * Direct access to prom-client's series. Its own reads all return promises, and its updates check
+ * and hash the labels each time. Only this file relies on its internals; a test compares the two.
  */
 import type { Metric } from '../bundled/prom-client';
 
@@ -24,11 +24,48 @@ interface Internals {
   readonly hashMap: Readonly<Record<string, StoredSeries>>;
 }
 
+/** @internal The key under which the series with these label values is stored. */
+export function seriesKey(metric: Metric, values: readonly string[]): string {
+  const { labelNames, sortedLabelNames } = metric as unknown as Internals;
+  let key = '';
+  for (const name of sortedLabelNames) key += `${name}:${values[labelNames.indexOf(name)] ?? ''},`;
+  return key;
+}
+
 /** @internal Returns the series with these label values, if it exists. */
 export function readSeries(metric: Metric, values: readonly string[]): StoredSeries | undefined {
-  const { hashMap, labelNames, sortedLabelNames } = metric as unknown as Internals;
-  const key = sortedLabelNames.map((name) => `${name}:${values[labelNames.indexOf(name)] ?? ''},`);
-  return hashMap[key.join('')];
+  return (metric as unknown as Internals).hashMap[seriesKey(metric, values)];
+}
+
+/** @internal Adds to a counter's series. Returns false if it is absent, or the amount invalid. */
+export function tryIncrement(metric: Metric, key: string, by: number): boolean {
+  const series = (metric as unknown as Internals).hashMap[key] as { value: number } | undefined;
+  if (series === undefined || !Number.isFinite(by) || by < 0) return false;
+  series.value += by;
+  return true;
+}
+
+/**
+ * @internal Adds to a histogram's series. Returns false if it is absent, or the value invalid.
+ * `boundKeys` are its upper bounds as property names.
+ */
+export function tryObserve(
+  metric: Metric,
+  key: string,
+  boundKeys: readonly string[],
+  value: number,
+): boolean {
+  const { hashMap, upperBounds = [] } = metric as unknown as Internals;
+  const series = hashMap[key] as
+    { sum: number; count: number; bucketValues: Record<string, number> } | undefined;
+  if (series === undefined || !Number.isFinite(value)) return false;
+  series.sum += value;
+  series.count += 1;
+  let at = 0;
+  while (value > (upperBounds[at] ?? Infinity)) at += 1;
+  const bound = boundKeys[at];
+  if (bound !== undefined) series.bucketValues[bound] = (series.bucketValues[bound] ?? 0) + 1;
+  return true;
 }
 
 /** @internal Returns every series of a metric. */
