@@ -75,8 +75,6 @@ export const MARK_NAMES = [
   'preVote refused by lease',
   'requestVote refused by lease',
   'stuck member freed',
-  'vote refused by a promise',
-  'lease over by the clock alone',
   // raft/core: log and replication
   'acknowledged write was overwritten',
   'commit withheld from a passive follower',

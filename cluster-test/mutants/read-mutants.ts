@@ -38,21 +38,16 @@ export const READ_MUTANTS: readonly Mutant[] = [
     killers: [test('raft/core/read-index'), test('raft/core/scripts'), sim()],
   },
   {
-    name: 'a lease is measured by the wall clock',
-    rule: 'R84',
+    name: 'a read joins the request of an earlier turn',
+    rule: 'R82',
     patches: [
       {
-        file: 'raft/node/lease-reads.ts',
-        old: `if (this.#options.clock.monotonicMs() - since.ms < this.#leaseMs)`,
-        new: `if (this.#options.clock.wallMs() - since.ms < this.#leaseMs)`,
-      },
-      {
-        file: 'raft/node/lease-reads.ts',
-        old: `    const ms = clock.monotonicMs();`,
-        new: `    const ms = clock.wallMs();`,
+        file: 'raft/node/reads.ts',
+        old: `this.#next ??= Promise.withResolvers();`,
+        new: `for (const open of this.#asked.values()) return open.promise;\n    this.#next ??= Promise.withResolvers();`,
       },
     ],
-    killers: [test('raft/node/stall')],
+    killers: [test('raft/node/reads')],
   },
   {
     name: 'a get reads the state of before its confirmation',

@@ -6,7 +6,6 @@ import { MARK_NAMES, type MarkName } from '../../base/mark-names';
 
 const NO_ROT = 'rot rarely meets the newest batch; raft/wal/damage.test.ts reaches it';
 const NO_NONSENSE = 'no simulated member sends nonsense; raft/core/plausible.test.ts reaches it';
-const LEASES_OFF = 'reads by lease are off; raft/core/lease.test.ts reaches it';
 const NO_SUCH_LOAD = 'needs a load that the simulator does not make; tests of the module reach it';
 const SAME_IDS = 'simulated members do not exchange their directories; raft/transport tests do';
 const ONE_WRITE = 'the log writes one batch at a time; raft/core/scripts.test.ts reaches it';
@@ -22,8 +21,6 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   'heartbeat beyond the log ignored': NO_NONSENSE,
   'implausible message dropped': NO_NONSENSE,
   'read acknowledgement of a number never sent': NO_NONSENSE,
-  'lease over by the clock alone': LEASES_OFF,
-  'vote refused by a promise': LEASES_OFF,
   'newest append dropped from queue': NO_SUCH_LOAD,
   'read dropped by a full queue': NO_SUCH_LOAD,
   'writes slowed for a member': NO_SUCH_LOAD,

@@ -57,17 +57,7 @@ export interface RaftConfig extends RaftTiming {
    * behind, in case the report on the previous transfer was lost (R45).
    */
   readonly snapshotRetryTicks: number;
-  /**
-   * 'safe': a quorum confirms each read. 'lease': the leader serves local reads while no other
-   * leader can be elected, see `lease.ts` (R84). All members must use the same mode.
-   */
-  readonly readMode: ReadMode;
 }
-
-/** How reads are confirmed (Raft §6.4, §6.4.1). */
-export type ReadMode = 'safe' | 'lease';
-
-const READ_MODES: readonly string[] = ['safe', 'lease'] satisfies ReadMode[];
 
 /** Everything that has a default. */
 export type RaftSettings = Omit<RaftConfig, 'id' | 'incarnation' | 'lostEnd'>;
@@ -93,7 +83,6 @@ export const RAFT_DEFAULTS: RaftSettings = {
   maxCommittedBytesPerReady: 4 * MIB,
   // Ten election timeouts, because resending a snapshot is expensive.
   snapshotRetryTicks: 500,
-  readMode: 'safe',
 };
 
 /** Profile `up`: members on one machine, by `keelson up`. */
@@ -138,31 +127,6 @@ export function checkConfig(config: RaftConfig): void {
   if (config.electionTimeoutTicks <= config.heartbeatTicks) {
     refuse('electionTimeoutTicks must exceed heartbeatTicks', config.electionTimeoutTicks);
   }
-  if (!READ_MODES.includes(config.readMode)) {
-    refuse('readMode must be safe or lease', config.readMode);
-  }
-  // Leases rely on followers ignoring vote requests, which needs CheckQuorum (Raft §6.4.1).
-  if (config.readMode === 'lease' && !config.isCheckQuorumOn) {
-    refuse('readMode lease requires isCheckQuorumOn', 'false');
-  }
-  if (config.readMode === 'lease' && leaseTicks(config) < 1) {
-    refuse('electionTimeoutTicks is too short for lease reads', config.electionTimeoutTicks);
-  }
-}
-
-/** The fraction by which a leader's clock may run slower than a follower's (R84). */
-const CLOCK_DRIFT_MAX = 0.1;
-
-/**
- * The lease duration, in leader ticks since the confirmed heartbeat was sent (R84). Followers
- * withhold votes for an election timeout of *their* ticks after receiving it. That can be shorter
- * in real time: the first tick may fire at once, a late tick shortens the next, and their clocks
- * may run faster. Half the timeout is a margin for drivers that catch up on late ticks.
- */
-export function leaseTicks(timing: Pick<RaftTiming, 'electionTimeoutTicks'>): number {
-  const { electionTimeoutTicks } = timing;
-  const certain = electionTimeoutTicks - Math.floor(electionTimeoutTicks / 2) - 1;
-  return Math.floor(certain * (1 - CLOCK_DRIFT_MAX));
 }
 
 function refuse(condition: string, value: number | string): never {

@@ -36,13 +36,13 @@ export function campaign(state: RaftState): void {
 /**
  * The connection from `id` is lost. If that is the leader, it has probably crashed: campaigns
  * without waiting for the timeout (R14). If it has not, the others still receive its heartbeats and
- * ignore the pre-vote (R6). A promise not to vote binds this member's own vote too (R84).
+ * ignore the pre-vote (R6).
  */
 export function handleDisconnect(state: RaftState, id: MemberId): void {
   if (state.role !== 'follower' || state.leaderId !== id) return;
   endQuiet(state);
   const { isPreVoteOn, isCheckQuorumOn } = state.config;
-  if (!isPreVoteOn || !isCheckQuorumOn || state.noVoteTicks > 0) return;
+  if (!isPreVoteOn || !isCheckQuorumOn) return;
   mark('campaign after a disconnect');
   state.hasHeardPeer = false;
   campaign(state);

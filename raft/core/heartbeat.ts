@@ -1,13 +1,11 @@
 /**
  * Heartbeats keep followers from campaigning, and carry a safe commitIndex and the latest read
  * batch (Raft §3.4, §6.4). Their responses feed CheckQuorum: a leader steps down if a quorum has
- * not responded for an election timeout (§6.2). Lease reads depend on that check, and on followers
- * ignoring vote requests while they have a live leader (§6.4.1, lease.ts).
+ * not responded for an election timeout (§6.2).
  */
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import type { Heartbeat, HeartbeatResponse } from './message';
-import { beginLeaseRound, noteLeaseConfirmed } from './lease';
 import { acceptQuiet } from './pacing';
 import { noteReadAcknowledged } from './read-index';
 import { sendProbe } from './replication';
@@ -21,7 +19,6 @@ export function sendHeartbeats(
   receivers: readonly MemberId[] = state.tracker.memberIds,
 ): void {
   assert(state.role === 'leader', 'a leader sends heartbeats', { role: state.role });
-  beginLeaseRound(state);
   for (const to of receivers) {
     const progress = state.tracker.progressOf(to);
     if (to === state.config.id || progress === undefined) continue;
@@ -78,7 +75,6 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
     state.pacing.echoes.add(message.from);
   }
   noteReadAcknowledged(state, message);
-  noteLeaseConfirmed(state);
   // The response also says how far the member has applied by now.
   const isBehind = progress.match < state.log.lastIndex || progress.unapplied > 0;
   if (isBehind || progress.flow.kind !== 'replicate') sendProbe(state, message.from);
@@ -86,7 +82,7 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
 
 /**
  * Part of a frame has crossed a slow link, and heartbeats or their responses wait behind it (N8).
- * This only postpones timeouts: it confirms no read, and extends no lease. A follower counts only
+ * This only postpones timeouts: it confirms no read. A follower counts only
  * what its leader sends, since a deposed leader would go on receiving its proposals.
  */
 export function handleTransit(state: RaftState, id: MemberId, isIncoming: boolean): void {

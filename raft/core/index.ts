@@ -14,7 +14,6 @@ export {
 export { decodeConfChange, encodeConfChange } from './conf-change-codec';
 export {
   checkConfig,
-  leaseTicks,
   RAFT_DEFAULTS,
   RAFT_FAST,
   RAFT_PROFILES,
@@ -22,9 +21,7 @@ export {
   type RaftConfig,
   type RaftSettings,
   type RaftTiming,
-  type ReadMode,
 } from './config';
-export type { Lease } from './lease';
 export type { LogReader } from './log-reader';
 export { MemoryLog } from './memory-log';
 export {

@@ -22,20 +22,14 @@ function heartbeats(network: CoreNetwork, run: () => void): number {
   return count;
 }
 
-t.test('heartbeats slow down at rest, unless reads rely on a lease (R15, R84)', (t) => {
-  for (const [readMode, expected] of [
-    ['safe', 12],
-    ['lease', 100],
-  ] as const) {
-    const network = elected(3, { ...PACED, readMode });
-    network.tickAll(10);
-    t.equal(
-      heartbeats(network, () => network.tickAll(300)),
-      expected,
-      readMode,
-    );
-    t.match(network.status(ONE), { role: 'leader', term: 1 });
-  }
+t.test('heartbeats slow down at rest (R15)', (t) => {
+  const network = elected(3, PACED);
+  network.tickAll(10);
+  t.equal(
+    heartbeats(network, () => network.tickAll(300)),
+    12,
+  );
+  t.match(network.status(ONE), { role: 'leader', term: 1 });
   t.end();
 });
 
@@ -103,30 +97,18 @@ t.test('after a disconnect the best log wins without a tick, in any order (R14)'
   t.end();
 });
 
-t.test('disconnects depose neither a leader with a quorum nor one with a lease (R14)', (t) => {
-  for (const [readMode, ids] of [
-    ['safe', [TWO]],
-    ['lease', [TWO, THREE]],
-  ] as const) {
-    const network = elected(3, { readMode });
-    for (const id of ids) network.member(id).node.reportDisconnected(ONE);
-    network.run();
-    network.tickAll(3);
-    t.match(network.status(TWO), { role: 'follower', leaderId: ONE, term: 1 }, readMode);
-  }
+t.test('a disconnect does not depose a leader with a quorum (R14)', (t) => {
+  const network = elected(3);
+  network.member(TWO).node.reportDisconnected(ONE);
+  network.run();
+  network.tickAll(3);
+  t.match(network.status(TWO), { role: 'follower', leaderId: ONE, term: 1 });
   t.end();
 });
 
 t.test('losing a peer that is not the leader starts no campaign (R14)', (t) => {
   const network = elected(3);
   network.member(TWO).node.reportDisconnected(THREE);
-  t.match(network.status(TWO), { role: 'follower', leaderId: ONE });
-  t.end();
-});
-
-t.test('a follower that promised not to vote does not campaign after a disconnect (R84)', (t) => {
-  const network = elected(3, { readMode: 'lease' });
-  network.member(TWO).node.reportDisconnected(ONE);
   t.match(network.status(TWO), { role: 'follower', leaderId: ONE });
   t.end();
 });
@@ -220,17 +202,5 @@ t.test('a member that starts alone soon falls back to the normal campaign rate',
   t.ok(campaigns(4 * electionTimeoutTicks) > (2 * electionTimeoutTicks) / heartbeatTicks, 'often');
   const later = campaigns(100 * electionTimeoutTicks);
   t.ok(later >= 50 && later <= 100, `then once in a timeout: ${later}`);
-  t.end();
-});
-
-t.test('with leases a restarted member keeps its promise not to vote (R84)', (t) => {
-  const settings = { ...RAFT_UP, readMode: 'lease' as const };
-  const network = new CoreNetwork({ ids: memberIds(3), settings });
-  network.tickUntil(() => network.leaderId !== undefined);
-  for (const id of memberIds(3)) network.crash(id);
-  for (const id of memberIds(3)) network.restart(id);
-  const before = network.sent.length;
-  for (const id of memberIds(3)) network.tick(id, RAFT_UP.electionTimeoutTicks - 1);
-  t.equal(network.sent.length, before, 'no campaign, as its own vote would break it');
   t.end();
 });

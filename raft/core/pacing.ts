@@ -18,11 +18,10 @@ import type { MemberId } from './types';
 /** The length of the grace period, in quiet heartbeat intervals. */
 const GRACE_HEARTBEATS = 4;
 
-/** Undefined if pacing is off. A read lease needs every heartbeat and every tick (R84). */
+/** Undefined if pacing is off. */
 function quietTicksOf(config: RaftConfig): number | undefined {
-  const { quietHeartbeatTicks = 0, heartbeatTicks, readMode } = config;
-  const isOn = quietHeartbeatTicks > heartbeatTicks && readMode === 'safe';
-  return isOn ? quietHeartbeatTicks : undefined;
+  const { quietHeartbeatTicks = 0, heartbeatTicks } = config;
+  return quietHeartbeatTicks > heartbeatTicks ? quietHeartbeatTicks : undefined;
 }
 
 /** The current time between heartbeats, in ticks. */

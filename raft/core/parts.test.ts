@@ -4,14 +4,7 @@ import { hasCode } from '../../base/error';
 import { isRaftError, RAFT_ERRORS, raftError, type RaftErrorCode } from '../errors';
 import { RAFT_LIMITS } from '../limits';
 import { memberId, memberIds, testRandom } from '../test-support';
-import {
-  checkConfig,
-  RAFT_DEFAULTS,
-  RAFT_FAST,
-  RAFT_UP,
-  type RaftConfig,
-  type ReadMode,
-} from './config';
+import { checkConfig, RAFT_DEFAULTS, RAFT_FAST, RAFT_UP, type RaftConfig } from './config';
 import { Inflights } from './inflights';
 import { carriesTerm, MESSAGE_KINDS } from './message';
 import {
@@ -272,11 +265,7 @@ t.test('the tracker counts the first vote of a member, and voters only', (t) => 
 t.test('an invalid configuration is rejected, naming the setting', (t) => {
   const good: RaftConfig = { ...RAFT_DEFAULTS, id: memberId(1), incarnation: 1 };
   for (const profile of [RAFT_DEFAULTS, RAFT_UP, RAFT_FAST]) checkConfig({ ...good, ...profile });
-  checkConfig({ ...good, readMode: 'lease' });
   const rows: readonly Partial<RaftConfig>[] = [
-    { readMode: 'lease', isCheckQuorumOn: false },
-    { electionTimeoutTicks: 4, heartbeatTicks: 1, readMode: 'lease' },
-    { readMode: 'fast' as ReadMode },
     { snapshotRetryTicks: 0 },
     { heartbeatTicks: 0 },
     { tickMs: 1.5 },

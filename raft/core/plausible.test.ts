@@ -106,8 +106,7 @@ function nonsense(random: Random, to: CoreMember): Message {
 
 /** A cluster after a few random events. */
 function somewhere(random: Random, seed: string): CoreNetwork {
-  const settings = { ...TIMING, readMode: random.pick(['safe', 'lease'] as const) };
-  const network = new CoreNetwork({ ids: IDS, settings, seed });
+  const network = new CoreNetwork({ ids: IDS, settings: TIMING, seed });
   const steps = random.below(8);
   for (let step = 0; step < steps; step++) {
     const id = random.pick(IDS);

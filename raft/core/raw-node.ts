@@ -14,7 +14,6 @@ import { checkConfig, type RaftConfig } from './config';
 import { campaign, handleDisconnect } from './election';
 import { historyOf, type History } from './history';
 import { checkDelta, checkState, remember, verifyState, type StateMemory } from './invariants';
-import { leaseOf, type Lease } from './lease';
 import { handleTransit } from './heartbeat';
 import type { Lineage } from './lineage';
 import type { LogReader } from './log-reader';
@@ -22,7 +21,7 @@ import { confChangeRefusal, type ConfChangeRefusal } from './membership';
 import { bytesOf } from './memory-log';
 import type { Message, Proposal } from './message';
 import { tickStrideOf, ticksUntilDue } from './pacing';
-import { ask, soleReadIndexOf, type ReadIndexResult } from './read-index';
+import { ask, askAgain, soleReadIndexOf, type ReadIndexResult } from './read-index';
 import type { Ready, StorageAppendAck } from './ready';
 import { appendProposals, handleUnreachable, hasRoomFor, maybeCommit } from './replication';
 import { handleRetainedRead } from './retained';
@@ -146,6 +145,11 @@ export class RawNode {
     return ask(this.#state);
   }
 
+  /** @internal Repeats the request of the newest pending read, whose response covers all (R82). */
+  repeatRead(): void {
+    askAgain(this.#state);
+  }
+
   /** @internal What `readIndex` would confirm, if this member leads as the only voter (R86). */
   get soleReadIndex(): Index | undefined {
     return soleReadIndexOf(this.#state);
@@ -210,16 +214,6 @@ export class RawNode {
    */
   storageInstalled(meta: SnapshotMeta): void {
     this.#state.log.installed(meta);
-  }
-
-  /**
-   * The leader's read lease (Raft §6.4.1), with `readMode: 'lease'` only. Take it *after* the read
-   * arrives. It is valid for less than `leaseTicks(config) * tickMs` from the `tick` call that
-   * brought `tickCount` to `sinceTick`. Check both the lease and the clock again after producing
-   * the result (R84). Without a valid lease, use `readIndex`.
-   */
-  lease(): Lease | undefined {
-    return leaseOf(this.#state);
   }
 
   /** How many ticks a driver may sleep through and then deliver together; input can lower it. */

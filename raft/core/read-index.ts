@@ -31,12 +31,24 @@ export function ask(state: RaftState): ReadIndexResult {
     return { kind: 'dropped', reason: 'tooManyReads' };
   }
   askedReads.lastCounter += 1;
+  askedReads.open.push(askedReads.lastCounter);
+  return { kind: 'asked', key: request(state, leaderId, askedReads.lastCounter) };
+}
+
+/** Repeats the newest pending read. Any response to its key is from after that read began. */
+export function askAgain(state: RaftState): void {
+  const counter = state.askedReads.open.at(-1);
+  if (counter === undefined || state.leaderId === undefined) return;
+  mark('forwarded read retried');
+  request(state, state.leaderId, counter);
+}
+
+function request(state: RaftState, leaderId: MemberId, counter: number): ReadKey {
   const { id, incarnation } = state.config;
-  const key: ReadKey = { memberId: id, incarnation, counter: askedReads.lastCounter };
-  askedReads.open.push(key.counter);
+  const key: ReadKey = { memberId: id, incarnation, counter };
   if (leaderId === id) take(state, key);
   else send(state, { kind: 'readIndex', from: id, to: leaderId, term: state.term, key });
-  return { kind: 'asked', key };
+  return key;
 }
 
 /** The read index of a leader that is the only voter, and so needs no round (R86). */

@@ -94,7 +94,6 @@ function enterRole(
   state.termStartIndex = 0 as Index;
   state.confChangeIndex = 0 as Index;
   state.leaderReads = { waiting: [], rounds: [], lastBatch: 0, acknowledged: new Map() };
-  state.lease = { sinceTick: undefined, isGivenUp: false, rounds: [] };
   state.snapshotsDue = [];
   state.isAppendDue = false;
   if (!isSameLeader) endAskedReads(state);

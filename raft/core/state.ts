@@ -36,16 +36,6 @@ export interface LeaderReads {
   readonly acknowledged: Map<MemberId, number>;
 }
 
-/** What a leader knows of its lease (Raft §6.4.1), see `lease.ts`. */
-export interface LeaseState {
-  /** The tick at which the latest lease began; it may have expired. */
-  sinceTick: number | undefined;
-  /** Set by a leadership transfer, for the rest of the term (R12). */
-  isGivenUp: boolean;
-  /** Heartbeat rounds that no quorum has acknowledged yet, in order of number (R81). */
-  rounds: { readonly number: number; readonly sentTick: number }[];
-}
-
 /** The state of `pacing.ts`; reset at each change of role or term. */
 export interface Pacing {
   /** A leader's phase, as of its last periodic heartbeat. */
@@ -111,8 +101,6 @@ export interface RaftState extends ElectionBackoff {
   tickCount: number;
   /** Whether it has followed a leader or entered a new term since startup. */
   isSettled: boolean;
-  /** With leases: ticks for which no vote is given, whatever the term. */
-  noVoteTicks: number;
   /** Ticks since the last leader contact, election start or, on a leader, quorum check. */
   electionElapsed: number;
   heartbeatElapsed: number;
@@ -141,7 +129,6 @@ export interface RaftState extends ElectionBackoff {
   /** The index of the last membership change that this leader appended (R51), or 0. */
   confChangeIndex: Index;
   leaderReads: LeaderReads;
-  lease: LeaseState;
   askedReads: AskedReads;
 
   /** Members that entered `snapshotting` since the last Ready. */
@@ -202,8 +189,6 @@ export function createState(options: StateOptions): RaftState {
     leaderId: undefined,
     tickCount: 0,
     isSettled: false,
-    // It may have promised a leader not to vote just before the restart (R84).
-    noVoteTicks: config.readMode === 'lease' && term > 0 ? config.electionTimeoutTicks : 0,
     electionElapsed: 0,
     heartbeatElapsed: 0,
     electionTimeout: 1,
@@ -221,7 +206,6 @@ export function createState(options: StateOptions): RaftState {
     termStartIndex: 0 as Index,
     confChangeIndex: 0 as Index,
     leaderReads: { waiting: [], rounds: [], lastBatch: 0, acknowledged: new Map() },
-    lease: { sinceTick: undefined, isGivenUp: false, rounds: [] },
     askedReads: { lastCounter: 0, open: [] },
     snapshotsDue: [],
     retainedDue: [],
@@ -277,12 +261,11 @@ export function isStarting(state: RaftState): boolean {
 
 /** The shortened election timeout in ticks, or undefined if the normal one applies. */
 function quickTimeoutOf(state: RaftState): number | undefined {
-  const { config, tracker, tickCount, term, noVoteTicks } = state;
+  const { config, tracker, tickCount, term } = state;
   const { heartbeatTicks, electionTimeoutTicks } = config;
   if (tracker.isSoleVoter(config.id)) return tickCount === 0 ? 1 : heartbeatTicks;
   const rank = tracker.voters.incoming.indexOf(config.id);
-  // A promise not to vote binds its own vote too (R84).
-  if (rank < 0 || noVoteTicks > 0 || !isStarting(state)) return undefined;
+  if (rank < 0 || !isStarting(state)) return undefined;
   if (rank === 0 && term === 0 && tickCount === 0) return 1;
   // Long enough for an existing leader's heartbeat to arrive, and staggered by rank to avoid split
   // votes.

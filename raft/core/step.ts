@@ -15,7 +15,6 @@ import {
   waitsForOwnVote,
 } from './election';
 import { checkQuorum, handleHeartbeat, handleHeartbeatResponse, sendHeartbeats } from './heartbeat';
-import { promiseNoVote } from './lease';
 import { bytesOf } from './memory-log';
 import {
   carriesTerm,
@@ -67,7 +66,6 @@ export function step(state: RaftState, message: Message): void {
 /** Advances the timers by one tick, and starts any heartbeat or campaign that is due. */
 export function tick(state: RaftState): void {
   state.tickCount += 1;
-  if (state.noVoteTicks > 0) state.noVoteTicks -= 1;
   // A quiet leader needs no quorum check: one missing response ends the phase.
   if (state.pacing.graceTicks > 0) state.pacing.graceTicks -= 1;
   else if (state.pacing.phase !== 'quiet') state.electionElapsed += 1;
@@ -113,9 +111,7 @@ function passesTermGate(state: RaftState, message: Message): boolean {
     answerEarlierTerm(state, message);
     return false;
   }
-  // Even with no leader in this term, a promise to an earlier leader may still bind (R84).
-  const asksVote = message.kind === 'preVote' || message.kind === 'requestVote';
-  return !asksVote || !isRefusedByPromise(state, message);
+  return true;
 }
 
 function passesLaterTerm(state: RaftState, message: Message): boolean {
@@ -152,21 +148,9 @@ function isRefusedByLease(
   state: RaftState,
   message: Extract<Message, { kind: 'preVote' | 'requestVote' }>,
 ): boolean {
-  if (isRefusedByPromise(state, message)) return true;
   if (message.kind === 'requestVote' && message.isTransfer) return false;
   if (message.from === state.leaderId || !hearsLeader(state)) return false;
   mark(`${message.kind} refused by lease`);
-  return true;
-}
-
-/** In lease mode, the promise not to vote holds across terms and restarts (R84). */
-function isRefusedByPromise(
-  state: RaftState,
-  message: Extract<Message, { kind: 'preVote' | 'requestVote' }>,
-): boolean {
-  if (message.kind === 'requestVote' && message.isTransfer) return false;
-  if (state.noVoteTicks === 0 || message.from === state.leaderId) return false;
-  mark('vote refused by a promise');
   return true;
 }
 
@@ -267,7 +251,6 @@ function followLeader(
   }
   if (noteSilence(state, state.electionElapsed)) drawElectionTimeout(state);
   state.electionElapsed = 0;
-  promiseNoVote(state);
   endQuiet(state);
 }
 

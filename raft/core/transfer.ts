@@ -11,7 +11,6 @@
 import { assert } from '../../base/assert';
 import { mark } from '../../base/mark';
 import { campaignForTransfer, mayCampaign } from './election';
-import { giveUpLease } from './lease';
 import { bytesOf } from './memory-log';
 import { admitForwarded } from './membership';
 import type { Proposal, TimeoutNow, TimeoutNowResponse } from './message';
@@ -79,7 +78,6 @@ export function continueTransfer(
   if (transfer.stage === 'told' && !mayRepeat) return;
   if (state.tracker.progressOf(from)?.match !== state.log.lastIndex) return;
   transfer.stage = 'told';
-  giveUpLease(state);
   send(state, { kind: 'timeoutNow', from: state.config.id, to: from, term: state.term });
 }
 

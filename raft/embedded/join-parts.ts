@@ -7,7 +7,7 @@
  */
 import { KeelsonError } from '../../base/error';
 import type { MemberId } from '../core';
-import { isRaftError, raftError, type RaftErrorCode } from '../errors';
+import { raftError, type RaftError, type RaftErrorCode } from '../errors';
 import { DEFAULT_LOG_RETENTION, RaftNode } from '../node';
 import {
   LinearizableRead,
@@ -101,8 +101,9 @@ export function joinParts(
     },
   );
   const node = createNode(options, opened, state, transport, () => peers);
-  const proposer = proposerOf(node, explain);
-  const shared = { proposer, clock, deadlineMs, createError };
+  const convertError = (error: RaftError): KeelsonError =>
+    refusalError(error, explain(error.message));
+  const shared = { proposer: node, clock, deadlineMs, createError, convertError };
   const proposals = new ProposalTracker<unknown>(shared);
   const reads = new LinearizableRead({
     ...shared,
@@ -114,7 +115,7 @@ export function joinParts(
     await reads.confirm();
     return gate.whenAgreed(query, giveUpMs);
   };
-  const peers = createPeers(options, opened, { machine, transport, proposals }, proposer);
+  const peers = createPeers(options, opened, { machine, transport, proposals }, node);
   const changes = new MemberChanges({
     ...shared,
     node,
@@ -267,20 +268,9 @@ function withConfiguredAddresses(
   return peers.map((peer) => ({ ...peer, address: members.get(peer.name) ?? peer.address }));
 }
 
-/** Adapts the node. Whatever its code, a rejection of `propose` or `readIndex` changed nothing. */
-function proposerOf(node: RaftNode, explain: (message: string) => string): Proposer {
-  const rethrow = (error: unknown): never => {
-    if (!isRaftError(error)) throw error;
-    const facts = { retriable: error.code !== 'RAFT_STOPPED', outcome: 'none' } as const;
-    throw new KeelsonError(error.code, explain(error.message), facts);
-  };
-  return {
-    propose: (data) => node.propose(data).catch(rethrow),
-    readIndex: () => node.readIndex().catch(rethrow),
-    soleReadIndex: () => node.soleReadIndex(),
-    leadership: () => node.leadership(),
-    onLeadershipChange: (listener) => node.onLeadershipChange(listener),
-  };
+/** Whatever its code, the node's rejection of a proposal or a read has changed nothing. */
+function refusalError({ code }: RaftError, message: string): KeelsonError {
+  return new KeelsonError(code, message, { retriable: code !== 'RAFT_STOPPED', outcome: 'none' });
 }
 
 const CODES: Readonly<Record<Exclude<FailureKind, 'stopped'>, RaftErrorCode>> = {

@@ -1,11 +1,12 @@
 /**
- * Proposals that wait for a turn (Raft §10.2.2). All that wait share one call of the core, one
- * append and one promise, so a proposal under load costs no promise chain of its own.
+ * Proposals that wait for a turn (Raft §10.2.2). All that wait share one call of the core and one
+ * append.
  */
-import { assert, assertNever } from '../../base/assert';
+import { assert } from '../../base/assert';
 import type { Proposal, ProposeResult } from '../core';
 import { raftError, type RaftError } from '../errors';
 import { RAFT_LIMITS } from '../limits';
+import type { OnOffered } from '../service';
 import type { Transport } from '../transport';
 import type { Leadership } from './leadership';
 
@@ -16,7 +17,7 @@ const GROUP_PROPOSALS_MAX = RAFT_LIMITS.entriesPerMessageMax;
 interface Group {
   readonly proposals: Proposal[];
   bytes: number;
-  readonly outcome: PromiseWithResolvers<void>;
+  readonly listeners: OnOffered[];
 }
 
 /** Collects proposals between turns. */
@@ -34,13 +35,13 @@ export class ProposalQueue {
     return this.#groups.length === 0;
   }
 
-  /** Queues one proposal; the promise settles as described at `RaftNode.propose`. */
-  add(data: Uint8Array): Promise<void> {
+  /** Queues one proposal. */
+  add(data: Uint8Array, onOffered: OnOffered): void {
     assert(data.length <= RAFT_LIMITS.entryBytesMax, 'a command is within limits', {
       bytes: data.length,
     });
     if (this.#bytes > 0 && this.#bytes + data.length > this.#bytesMax) {
-      return Promise.reject(dropped('too many pending WAL writes'));
+      return onOffered(dropped('too many pending WAL writes'));
     }
     let group = this.#groups.at(-1);
     const isFull =
@@ -48,37 +49,27 @@ export class ProposalQueue {
       group.bytes + data.length > GROUP_BYTES_MAX ||
       group.proposals.length >= GROUP_PROPOSALS_MAX;
     if (group === undefined || isFull) {
-      group = { proposals: [], bytes: 0, outcome: Promise.withResolvers() };
+      group = { proposals: [], bytes: 0, listeners: [] };
       this.#groups.push(group);
     }
     group.proposals.push({ kind: 'normal', data });
     group.bytes += data.length;
     this.#bytes += data.length;
-    return group.outcome.promise;
+    group.listeners.push(onOffered);
   }
 
-  /** Passes all queued proposals to the core and settles their promises. */
+  /** Passes all queued proposals to the core. */
   flush(propose: (proposals: readonly Proposal[]) => ProposeResult): void {
-    const groups = this.#take();
-    for (const group of groups) {
-      const result = propose(group.proposals);
-      switch (result.kind) {
-        case 'appended':
-        case 'forwarded':
-          group.outcome.resolve();
-          break;
-        case 'dropped':
-          group.outcome.reject(proposalError(result.reason));
-          break;
-        default:
-          assertNever(result);
-      }
+    for (const { proposals, listeners } of this.#take()) {
+      const result = propose(proposals);
+      const refusal = result.kind === 'dropped' ? proposalError(result.reason) : undefined;
+      for (const tell of listeners) tell(refusal);
     }
   }
 
   /** Rejects all queued proposals. */
   rejectAll(error: RaftError): void {
-    for (const group of this.#take()) group.outcome.reject(error);
+    for (const group of this.#take()) for (const tell of group.listeners) tell(error);
   }
 
   #take(): Group[] {

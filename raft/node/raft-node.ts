@@ -13,12 +13,12 @@
  * Anything that throws or rejects here ends the node, and its owner must end the process (R61,
  * R95): silent continuation is divergence.
  */
-import { whenAborted } from '../../base/async/abortable';
+import { abortable, whenAborted } from '../../base/async/abortable';
 import { oncePerMicrotask } from '../../base/async/once-per-microtask';
 import { toError } from '../../base/thrown';
 import type { ConfChange, ConfState, Entry, Index, MemberId } from '../core';
 import type { Message, RawNode, Ready } from '../core';
-import type { LeaderLog } from '../service';
+import type { LeaderLog, OnOffered } from '../service';
 import { AppendPipeline } from './append-pipeline';
 import { ApplyPipeline } from './apply-pipeline';
 import { CatchUp } from './catch-up';
@@ -31,7 +31,7 @@ import { leaderLogOf } from './leader-log';
 import { LeadershipWatch, type Leadership } from './leadership';
 import type { RaftNodeOptions, RaftNodeStatus } from './options';
 import { forwardingError, ProposalQueue, stopped } from './proposals';
-import { PendingReads, type LeaseUse } from './reads';
+import { PendingReads } from './reads';
 import { SnapshotTransfer } from './snapshot-transfer';
 import { checkStart } from './start-rule';
 import { Ticker, tickerTiming } from './ticker';
@@ -100,7 +100,7 @@ export class RaftNode {
       onProgress: () => this.#scheduleTurn(),
     });
     this.#proposals = new ProposalQueue(settings.maxUncommittedBytes);
-    this.#reads = new PendingReads(settings.electionTimeoutTicks, { core: this.#core, ...options });
+    this.#reads = new PendingReads(this.#core, 2 * settings.electionTimeoutTicks);
     // The transfer has one election timeout, an election that follows a failed one up to two.
     this.#transfers = new PendingTransfers(memberId, 3 * settings.electionTimeoutTicks);
     this.#leadership = new LeadershipWatch(wal.log.initialState().hardState?.term ?? 0);
@@ -160,12 +160,18 @@ export class RaftNode {
    * must not modify the data afterwards.
    */
   propose(data: Uint8Array): Promise<void> {
-    if (this.#state !== 'running') return Promise.reject(stopped());
-    const refusal = this.#disk.refusal(this.#leadership.current.isLeader);
-    if (refusal !== undefined) return Promise.reject(refusal);
-    const handedOver = this.#proposals.add(data);
+    const { promise, resolve, reject }: PromiseWithResolvers<void> = Promise.withResolvers();
+    this.offer(data, (refusal) => (refusal === undefined ? resolve() : reject(refusal)));
+    return promise;
+  }
+
+  /** @internal Like `propose`, without a promise. */
+  offer(data: Uint8Array, onOffered: OnOffered): void {
+    const { isLeader } = this.#leadership.current;
+    const refusal = this.#state === 'running' ? this.#disk.refusal(isLeader) : stopped();
+    if (refusal !== undefined) return onOffered(refusal);
+    this.#proposals.add(data, onOffered);
     if (!this.#options.wal.isSyncing) this.#scheduleTurn();
-    return handedOver;
   }
 
   /**
@@ -175,9 +181,9 @@ export class RaftNode {
    */
   readIndex(signal?: AbortSignal): Promise<Index> {
     if (this.#state !== 'running') return Promise.reject(stopped());
-    const index = this.#reads.add(signal);
+    if (signal?.aborted === true) return Promise.reject(signal.reason as Error);
     this.#scheduleTurn();
-    return this.#disk.reachable(index);
+    return abortable(this.#disk.reachable(this.#reads.add()), signal);
   }
 
   /** @internal The read index, at once, on a leading sole voter (R86); it may be unapplied. */
@@ -248,11 +254,6 @@ export class RaftNode {
   /** Subscribes to changes of term, role or leader; returns an unsubscribe function. */
   onLeadershipChange(tell: (leadership: Leadership) => void): () => void {
     return this.#leadership.watch(tell);
-  }
-
-  /** How often the read lease was used, and whether it is still valid (R84). */
-  leaseUse(): LeaseUse {
-    return this.#reads.leaseUse;
   }
 
   /** The WAL disk's health (R68). */

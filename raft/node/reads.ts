@@ -1,131 +1,66 @@
 /**
- * Linearizable reads that wait for an index (Raft §6.4). The reads of one turn share a ReadIndex
- * request. Only a few requests are in flight at a time; later reads wait for the next. A request
- * whose response is lost is retried under a new key (R82).
+ * Pairs the core's read results with promises (Raft §6.4). The calls of one turn share a request.
+ * Deadlines, retries under a new leader and the wait for apply are in `linearizable-read.ts`.
  */
-import { abortable } from '../../base/async/abortable';
-import { backoff } from '../../base/backoff';
-import { mark } from '../../base/mark';
 import type { Index, RawNode, ReadState } from '../core';
 import { raftError, type RaftError } from '../errors';
-import { LeaseReads, type LeaseReadsOptions } from './lease-reads';
 
-interface Reader {
-  readonly resolve: (index: Index) => void;
-  readonly reject: (error: RaftError) => void;
-}
-
-/** Lease state that a reader checks before it requests an index and after its read (R84). */
-export interface LeaseUse {
-  /** The number of turns in which the lease alone served reads. */
-  readonly answers: number;
-  /** Whether the lease is valid now. */
-  readonly holds: boolean;
-}
-
-interface Round {
-  readonly readers: readonly Reader[];
-  /** How many earlier rounds of these readers got no response in time. */
-  readonly retries: number;
-  ticks: number;
-}
-
-/** The most ReadIndex rounds in flight. More would not make reads faster, only messages smaller. */
-const ROUNDS_MAX = 4;
-/** The retry timeout grows by these factors, since a busy cluster may need longer. */
-const RETRY_FACTOR = { first: 1, max: 8 };
-
-/** Batches reads into ReadIndex rounds, and retries rounds that time out. */
+/** The ReadIndex requests of one member. */
 export class PendingReads {
-  readonly #core: RawNode;
-  readonly #retryTicks: number;
-  #waiting: Reader[] = [];
-  readonly #rounds = new Map<number, Round>();
-  readonly #leaseReads: LeaseReads;
-  #leaseAnswers = 0;
+  readonly #core: Pick<RawNode, 'readIndex' | 'repeatRead'>;
+  readonly #repeatTicks: number;
+  /** The request that the next turn makes. */
+  #next: PromiseWithResolvers<Index> | undefined;
+  /** By the counter of their key. */
+  readonly #asked = new Map<number, PromiseWithResolvers<Index>>();
+  #ticksSinceRequest = 0;
 
-  /** `retryTicks` is the initial timeout of a round. */
-  constructor(retryTicks: number, options: LeaseReadsOptions & { readonly core: RawNode }) {
-    this.#core = options.core;
-    this.#retryTicks = retryTicks;
-    this.#leaseReads = new LeaseReads(options);
+  /** A request or its response counts as lost after `repeatTicks`. */
+  constructor(core: Pick<RawNode, 'readIndex' | 'repeatRead'>, repeatTicks: number) {
+    this.#core = core;
+    this.#repeatTicks = repeatTicks;
   }
 
-  /** Joins the next round. An abort ends the wait with the signal's reason. */
-  add(signal: AbortSignal | undefined): Promise<Index> {
-    if (signal?.aborted === true) return Promise.reject(signal.reason as Error);
-    const index = new Promise<Index>((resolve, reject) => this.#waiting.push({ resolve, reject }));
-    return abortable(index, signal);
+  /** Joins the next request. One that has been made may predate the caller's writes. */
+  add(): Promise<Index> {
+    this.#next ??= Promise.withResolvers();
+    return this.#next.promise;
   }
 
-  /** Starts a round for the waiting reads if the limit allows, or serves them from the lease. */
+  /** Makes the request that reads are waiting for, if any. */
   ask(): void {
-    if (this.#waiting.length === 0) return;
-    const leaseIndex = this.#leaseReads.readIndex();
-    if (leaseIndex !== undefined) {
-      this.#leaseAnswers += 1;
-      for (const reader of this.#waiting.splice(0)) reader.resolve(leaseIndex);
-      return;
-    }
-    if (this.#rounds.size >= ROUNDS_MAX) return;
-    const readers = this.#waiting;
-    this.#waiting = [];
-    this.#begin(readers, 0);
-  }
-
-  get leaseUse(): LeaseUse {
-    return { answers: this.#leaseAnswers, holds: this.#leaseReads.holds };
-  }
-
-  /** Settles the round that the core has completed, which makes room for the next. */
-  settle(state: ReadState): void {
-    const { counter } = state.key;
-    const round = this.#rounds.get(counter);
-    if (round === undefined) return;
-    this.#rounds.delete(counter);
-    for (const reader of round.readers) {
-      if (state.kind === 'confirmed') reader.resolve(state.index);
-      else reader.reject(leaderChanged());
-    }
-    this.ask();
-  }
-
-  /** Called after each tick of the core; retries rounds that have timed out. */
-  tick(): void {
-    this.#leaseReads.noteTicks();
-    if (this.#rounds.size === 0) return;
-    for (const [counter, round] of [...this.#rounds]) {
-      round.ticks += 1;
-      if (round.ticks < this.#retryTicks * backoff(RETRY_FACTOR, round.retries)) continue;
-      this.#rounds.delete(counter);
-      mark('forwarded read retried');
-      this.#begin(round.readers, round.retries + 1);
-    }
-  }
-
-  /** Rejects all waiting and in-flight reads. */
-  rejectAll(error: RaftError): void {
-    const readers = [...this.#waiting];
-    for (const round of this.#rounds.values()) readers.push(...round.readers);
-    this.#waiting = [];
-    this.#rounds.clear();
-    for (const reader of readers) reader.reject(error);
-  }
-
-  #begin(readers: readonly Reader[], retries: number): void {
+    const read = this.#next;
+    if (read === undefined) return;
+    this.#next = undefined;
     const result = this.#core.readIndex();
     if (result.kind === 'asked') {
-      this.#rounds.set(result.key.counter, { readers, retries, ticks: 0 });
-      return;
-    }
-    const error =
-      result.reason === 'noLeader'
-        ? raftError('RAFT_NO_LEADER', 'Linearizable read failed: no leader')
-        : raftError('RAFT_PROPOSAL_DROPPED', 'Linearizable read failed: too many pending reads');
-    for (const reader of readers) reader.reject(error);
+      this.#asked.set(result.key.counter, read);
+      this.#ticksSinceRequest = 0;
+    } else if (result.reason === 'noLeader') read.reject(failed('RAFT_NO_LEADER', 'no leader'));
+    else read.reject(failed('RAFT_PROPOSAL_DROPPED', 'too many pending reads'));
+  }
+
+  settle(state: ReadState): void {
+    const read = this.#asked.get(state.key.counter);
+    this.#asked.delete(state.key.counter);
+    if (state.kind === 'confirmed') read?.resolve(state.index);
+    else read?.reject(failed('RAFT_LEADER_CHANGED', 'the leader changed'));
+  }
+
+  /** Repeats a lost request, unless a later one has taken its place. */
+  tick(): void {
+    if (this.#asked.size === 0 || ++this.#ticksSinceRequest < this.#repeatTicks) return;
+    this.#ticksSinceRequest = 0;
+    this.#core.repeatRead();
+  }
+
+  rejectAll(error: RaftError): void {
+    for (const read of [this.#next, ...this.#asked.values()]) read?.reject(error);
+    this.#next = undefined;
+    this.#asked.clear();
   }
 }
 
-function leaderChanged(): RaftError {
-  return raftError('RAFT_LEADER_CHANGED', 'Linearizable read failed: the leader changed');
+function failed(code: RaftError['code'], why: string): RaftError {
+  return raftError(code, `Linearizable read failed: ${why}`);
 }

@@ -5,6 +5,7 @@
 import t from 'tap';
 import { KeelsonError } from '../../base/error';
 import { ManualClock } from '../../base/test-support/manual-clock';
+import type { RaftError } from '../errors';
 import { ProposalTracker, type Demand } from '.';
 import { FairQueue } from '../../base/async/fair-queue';
 
@@ -20,7 +21,7 @@ function model({ perSecond = 100 } = {}) {
     latencyMs: 10,
     isLosing: false,
     isInTransit: false,
-    refusal: undefined as Error | undefined,
+    refusal: undefined as RaftError | undefined,
     leaderId: 'a' as string | undefined,
     logMax: 0,
   };
@@ -28,17 +29,18 @@ function model({ perSecond = 100 } = {}) {
     clock,
     deadlineMs: 6_000,
     createError: (kind, message) => new KeelsonError(kind, message, { retriable: true }),
+    convertError: (error) => error,
+    isInTransit: () => cluster.isInTransit,
     proposer: {
-      propose: (data) => {
+      offer: (data, onOffered) => {
         const { counter } = data as unknown as { counter: number };
-        if (cluster.refusal) return Promise.reject(cluster.refusal);
+        if (cluster.refusal) return onOffered(cluster.refusal);
         if (!cluster.isLosing)
           log.push({ counter, dueMs: clock.monotonicMs() + cluster.latencyMs });
         cluster.logMax = Math.max(cluster.logMax, log.length);
-        return Promise.resolve();
+        onOffered(undefined);
       },
       readIndex: () => Promise.resolve(0),
-      isInTransit: () => cluster.isInTransit,
       leadership: () => ({ term: 1, isLeader: false, leaderId: cluster.leaderId }),
       onLeadershipChange: () => () => undefined,
     },

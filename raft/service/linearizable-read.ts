@@ -2,21 +2,15 @@
  * Makes reads on this member linearizable (Raft §6.4, R80 to R83): requests a read index and waits
  * until it is applied. Concurrent reads share one ReadIndex round. A read that arrives during a
  * round waits for the next, because that round's index may predate it.
- *
- * `RaftNode.readIndex` batches too, for programs that call it directly. But it fails when the
- * leader changes, has no deadline, and does not wait until the index is applied.
- *
- * A leader with a lease confirms without a round. The process may then be paused long enough for
- * another leader to be elected, and resume with a stale result. So a caller checks the confirmation
- * again after producing its result, and retries if it no longer holds (R84).
  */
-import { KeelsonError } from '../../base/error';
+import type { KeelsonError } from '../../base/error';
 import type { Cancel, Clock } from '../../base/ports/clock';
-import type { CreateError } from './failures';
+import { isRaftError } from '../errors';
+import type { ServiceErrors } from './failures';
 import type { Proposer } from './proposer';
 
 /** The proposer, clock and timeouts of a {@link LinearizableRead}. */
-export interface LinearizableReadOptions {
+export interface LinearizableReadOptions extends ServiceErrors {
   readonly proposer: Proposer;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
@@ -24,22 +18,13 @@ export interface LinearizableReadOptions {
   readonly deadlineMs: number;
   /** The timeout of one ReadIndex request, whose message may be lost. */
   readonly roundTimeoutMs: number;
-  readonly createError: CreateError;
 }
 
-/** Confirms that a read performed now is linearizable. */
-export interface ReadConfirmation {
-  /** Whether it still holds; check after producing the result (R84). */
-  stands(): boolean;
-}
-
-/** A quorum's confirmation never expires: the index was current at that time. */
-const BY_QUORUM: ReadConfirmation = { stands: () => true };
-const CONFIRMED = Promise.resolve(BY_QUORUM);
+const CONFIRMED = Promise.resolve();
 
 interface Reader {
   readonly deadlineMs: number;
-  readonly resolve: (confirmation: ReadConfirmation) => void;
+  readonly resolve: () => void;
   readonly reject: (error: KeelsonError) => void;
 }
 
@@ -47,14 +32,11 @@ interface Reader {
 interface Round {
   readonly readers: readonly Reader[];
   readonly lostAtMs: number;
-  /** `LeaseUse.answers` when it began. */
-  readonly answersBefore: number | undefined;
 }
 
 interface Confirmed {
   readonly index: number;
   readonly readers: readonly Reader[];
-  readonly confirmation: ReadConfirmation;
 }
 
 const RETRY_DELAY_MS = 20;
@@ -86,7 +68,7 @@ export class LinearizableRead {
   }
 
   /** Resolves when a read that begins then is linearizable. */
-  confirm(): Promise<ReadConfirmation> {
+  confirm(): Promise<void> {
     if (this.#isStopped) return Promise.reject(this.#stoppedError());
     const { proposer, appliedIndex, clock } = this.#options;
     const index = proposer.soleReadIndex?.();
@@ -104,7 +86,7 @@ export class LinearizableRead {
       const first = this.#confirmed[0];
       if (first === undefined || first.index > index) return;
       this.#confirmed.shift();
-      for (const reader of first.readers) reader.resolve(first.confirmation);
+      for (const reader of first.readers) reader.resolve();
     }
   }
 
@@ -142,7 +124,6 @@ export class LinearizableRead {
     const round: Round = {
       readers: this.#readers,
       lostAtMs: clock.monotonicMs() + roundTimeoutMs,
-      answersBefore: proposer.leaseUse?.().answers,
     };
     this.#readers = [];
     this.#round = round;
@@ -151,12 +132,13 @@ export class LinearizableRead {
       (index) => this.#answered(round, index),
       (error: unknown) => {
         // Anything else is a bug, and must end the process.
-        if (!(error instanceof KeelsonError)) throw error;
+        if (!isRaftError(error)) throw error;
         if (this.#round !== round) return;
-        this.#lastFailure = { error: error as KeelsonError, atMs: clock.monotonicMs() };
+        const failure = this.#options.convertError(error);
+        this.#lastFailure = { error: failure, atMs: clock.monotonicMs() };
         // Retrying cannot help a member that is behind for lack of space.
         if (error.code === 'RAFT_NO_SPACE') {
-          for (const reader of round.readers) reader.reject(error as KeelsonError);
+          for (const reader of round.readers) reader.reject(failure);
           this.#failed({ ...round, readers: [] });
         } else this.#failed(round);
       },
@@ -166,10 +148,9 @@ export class LinearizableRead {
   #answered(round: Round, index: number): void {
     if (this.#round !== round) return;
     this.#round = undefined;
-    const { readers, answersBefore } = round;
-    const confirmation = this.#confirmation(answersBefore);
-    if (index > this.#options.appliedIndex()) this.#waitApplied(index, readers, confirmation);
-    else for (const reader of readers) reader.resolve(confirmation);
+    const { readers } = round;
+    if (index > this.#options.appliedIndex()) this.#waitApplied(index, readers);
+    else for (const reader of readers) reader.resolve();
     if (this.#readers.length > 0) this.#startLater();
   }
 
@@ -192,20 +173,10 @@ export class LinearizableRead {
     });
   }
 
-  /** If the lease confirmed any read meanwhile, assume that this round relied on it too. */
-  #confirmation(answersBefore: number | undefined): ReadConfirmation {
-    const { proposer } = this.#options;
-    if (proposer.leaseUse?.().answers === answersBefore) return BY_QUORUM;
-    const { term } = proposer.leadership();
-    return {
-      stands: () => proposer.leaseUse?.().holds === true && proposer.leadership().term === term,
-    };
-  }
-
-  #waitApplied(index: number, readers: readonly Reader[], confirmation: ReadConfirmation): void {
+  #waitApplied(index: number, readers: readonly Reader[]): void {
     // Another leader may give a later round a lower index; order keeps `applied` simple.
     const last = this.#confirmed.at(-1);
-    this.#confirmed.push({ index: Math.max(index, last?.index ?? 0), readers, confirmation });
+    this.#confirmed.push({ index: Math.max(index, last?.index ?? 0), readers });
     this.#expireConfirmedLater();
   }
 

@@ -13,12 +13,12 @@
  * A command that certainly will not be applied is retried until the deadline, so a leader change
  * only delays it. One that may be applied is never proposed twice (see `fenced-proposal.ts`).
  */
-import { assert } from '../../base/assert';
-import { KeelsonError } from '../../base/error';
+import type { KeelsonError } from '../../base/error';
 import type { Cancel, Clock } from '../../base/ports/clock';
 import { mark } from '../../base/mark';
 import { Admission, type Demand, type Ticket } from '../../base/async/admission/admission';
-import type { CreateError } from './failures';
+import { raftError, type RaftError } from '../errors';
+import type { ServiceErrors } from './failures';
 import { withFence } from './fenced-proposal';
 import type { Proposer } from './proposer';
 
@@ -28,12 +28,13 @@ const LOSS_GRACE_MS = 100;
 /** A command may cross slow links at this rate before it times out, which is 10 kB/s. */
 const TRANSIT_BYTES_PER_MS_MIN = 10;
 
-export interface ProposalTrackerOptions {
+export interface ProposalTrackerOptions extends ServiceErrors {
   readonly proposer: Proposer;
   readonly clock: Clock;
-  readonly createError: CreateError;
   /** The timeout of a request, including retries. */
   readonly deadlineMs: number;
+  /** Whether a frame is crossing a slow link. Absent if the timeout is the caller's own. */
+  readonly isInTransit?: (() => boolean) | undefined;
   /** Bounds the commands that wait for admission. By default only their timeout does. */
   readonly queuedBytesMax?: number | undefined;
 }
@@ -60,14 +61,9 @@ interface Pending<Result> {
   /** The term it was proposed in; -1 while it is certainly in no log. */
   term: number;
   /** Why its last attempt was rejected. */
-  refusal: KeelsonError | undefined;
+  refusal: RaftError | undefined;
   ticket: Ticket<Pending<Result>> | undefined;
   readonly trace: Demand['trace'];
-}
-
-interface Attempt<Result> {
-  readonly pending: Pending<Result>;
-  readonly term: number;
 }
 
 const NO_LEADER = 'Proposal rejected: no leader';
@@ -93,8 +89,6 @@ export class ProposalTracker<Result> {
   #appliedTerm = 0;
   #cancelSweep: Cancel | undefined;
   #stopped: KeelsonError | undefined;
-  /** The latest attempts that share one promise from the proposer. */
-  #group: { readonly handedOver: Promise<void>; readonly attempts: Attempt<Result>[] } | undefined;
   readonly #stopListening: () => void;
 
   constructor(options: ProposalTrackerOptions) {
@@ -248,7 +242,7 @@ export class ProposalTracker<Result> {
     const leadership = proposer.leadership();
     pending.trace?.enter(leadership.leaderId === undefined ? 'election' : 'consensus');
     if (leadership.leaderId === undefined) {
-      this.#wait(pending, this.#options.createError('noLeader', NO_LEADER));
+      this.#wait(pending, raftError('RAFT_NO_LEADER', NO_LEADER));
       return;
     }
     const term = this.#fence();
@@ -258,7 +252,10 @@ export class ProposalTracker<Result> {
     }
     pending.term = term;
     pending.refusal = undefined;
-    this.#hearRefusal(proposer.propose(pending.data), pending, term);
+    proposer.offer(pending.data, (refusal) => {
+      // Later, because the admission or the node may be in the middle of a call.
+      if (refusal) void Promise.resolve().then(() => this.#refused(pending, term, refusal));
+    });
   }
 
   /**
@@ -268,35 +265,17 @@ export class ProposalTracker<Result> {
     return Math.max(this.#options.proposer.leadership().term, this.#appliedTerm);
   }
 
-  /** The proposals of one turn share a promise, and so one rejection handler. */
-  #hearRefusal(handedOver: Promise<void>, pending: Pending<Result>, term: number): void {
-    if (this.#group?.handedOver === handedOver) {
-      this.#group.attempts.push({ pending, term });
-      return;
-    }
-    const attempts = [{ pending, term }];
-    this.#group = { handedOver, attempts };
-    // Any rejection other than a KeelsonError is a bug, and must end the process.
-    void handedOver.then(undefined, (error: unknown) => {
-      if (!(error instanceof KeelsonError)) throw error;
-      assert(error.outcome === 'none', 'a refused proposal was not appended', {
-        message: error.message,
-      });
-      for (const attempt of attempts) this.#refused(attempt, error as KeelsonError);
-    });
-  }
-
-  #refused({ pending, term }: Attempt<Result>, error: KeelsonError): void {
+  #refused(pending: Pending<Result>, term: number, error: RaftError): void {
     // A rejection says nothing about later attempts.
     if (pending.term !== term || this.#pending.get(pending.counter) !== pending) return;
     // A full disk lasts, and the client may find a member that has space.
     if (error.code === 'RAFT_NO_SPACE' && pending.ticket !== undefined) {
       this.#makeRoom(pending.counter);
-      this.#giveUp(pending, error);
+      this.#giveUp(pending, this.#options.convertError(error));
     } else this.#wait(pending, error);
   }
 
-  #wait(pending: Pending<Result>, refusal: KeelsonError): void {
+  #wait(pending: Pending<Result>, refusal: RaftError): void {
     pending.term = NOT_OFFERED;
     pending.refusal = refusal;
     this.#waiting.add(pending);
@@ -329,8 +308,7 @@ export class ProposalTracker<Result> {
     }
     for (const pending of this.#pending.values()) {
       if (pending.deadlineMs > nowMs) break;
-      if (pending.term === NOT_OFFERED)
-        this.#giveUp(pending, pending.refusal ?? this.#notAdmitted());
+      if (pending.term === NOT_OFFERED) this.#giveUp(pending, this.#notAdmitted(pending.refusal));
       else if (!this.#mayBeInTransit(pending, nowMs))
         this.#giveUp(pending, this.#unknown('timed out waiting for it to be applied'));
     }
@@ -339,14 +317,13 @@ export class ProposalTracker<Result> {
   /** After a timeout, a client sends the command again, and each copy delays the next (N8). */
   #mayBeInTransit({ data, deadlineMs }: Pending<Result>, nowMs: number): boolean {
     const lastMs = deadlineMs + data.length / TRANSIT_BYTES_PER_MS_MIN;
-    return nowMs < lastMs && this.#options.proposer.isInTransit?.() === true;
+    return nowMs < lastMs && this.#options.isInTransit?.() === true;
   }
 
-  /** The error for a command that was not admitted. What blocks earlier ones takes precedence. */
-  #notAdmitted(): KeelsonError {
-    const { proposer, createError } = this.#options;
-    const [blocked] = this.#waiting;
-    if (blocked?.refusal !== undefined) return blocked.refusal;
+  /** The error for a command that is in no log: its last rejection, or what blocks earlier ones. */
+  #notAdmitted(refusal = this.#waiting.values().next().value?.refusal): KeelsonError {
+    const { proposer, createError, convertError } = this.#options;
+    if (refusal !== undefined) return convertError(refusal);
     if (proposer.leadership().leaderId === undefined) return createError('noLeader', NO_LEADER);
     // Unlike an overload, this makes a client try another member.
     if (this.#admission.isStalled) return createError('stalled', STALLED);

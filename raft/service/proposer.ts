@@ -1,5 +1,6 @@
 /** A service's interface to consensus: `RaftNode`, or a stand-in without a log. */
 import type { Entry } from '../core';
+import type { RaftError } from '../errors';
 
 /** The current term and leader, as far as this member knows. */
 export interface Leadership {
@@ -8,21 +9,16 @@ export interface Leadership {
   readonly leaderId: string | undefined;
 }
 
-/** How often the leader's read lease was used, and whether it is valid (Raft §6.4.1). */
-export interface LeaseUse {
-  /** Increases whenever the lease alone confirms reads. */
-  readonly answers: number;
-  readonly holds: boolean;
-}
+/**
+ * Called once: with an error if the command certainly was not appended, and without one when it is
+ * appended or forwarded. The proposer may be in the middle of its work, so do not call it from here.
+ */
+export type OnOffered = (refusal: RaftError | undefined) => void;
 
 /** Replicates commands and confirms reads. */
 export interface Proposer {
-  /**
-   * Proposes a command, locally or by forwarding to the leader. Resolves once it is appended or
-   * forwarded, which does not imply a commit; the caller waits for it to be applied. Rejects with
-   * `RAFT_NO_LEADER` or `RAFT_PROPOSAL_DROPPED` only if it certainly was not appended.
-   */
-  propose(command: Uint8Array): Promise<void>;
+  /** Proposes a command, locally or through the leader. The caller waits for it to be applied. */
+  offer(command: Uint8Array, onOffered: OnOffered): void;
   /**
    * An index that covers every write acknowledged before the call (ReadIndex, §6.4). Rejects with
    * `RAFT_LEADER_CHANGED` or `RAFT_NO_LEADER`, which can be retried.
@@ -30,10 +26,6 @@ export interface Proposer {
   readIndex(): Promise<number>;
   /** The read index without a round trip, if this member leads as the only voter (R86). */
   soleReadIndex?(): number | undefined;
-  /** Absent if lease reads are not supported. */
-  leaseUse?(): LeaseUse;
-  /** Whether a frame is crossing a slow link. Absent if the timeout is the caller's own. */
-  isInTransit?(): boolean;
   leadership(): Leadership;
   /** Subscribes to changes of term, role or leader; returns an unsubscribe function. */
   onLeadershipChange(tell: (leadership: Leadership) => void): () => void;

@@ -19,7 +19,7 @@ import { stateJobs } from './maintenance/state-jobs';
 import { WorkBudget } from './maintenance/work-budget';
 import type { LeaseJournal } from './leases/lease-journal';
 import { LeaseKeeper } from './leases/lease-keeper';
-import { createError } from './proposals/create-error';
+import { createError, toStoreError } from './proposals/create-error';
 import { encodeFencedCommand } from './proposals/fenced-command';
 import { PendingProposals } from './proposals/pending-proposals';
 import { requestLimitsOf } from './proposals/request-limits';
@@ -76,6 +76,8 @@ export interface AssemblyOptions {
   readonly provisional?: number | undefined;
   /** Keeps the log after an index until it is cancelled; absent without a log. */
   readonly holdLog?: (index: number) => Cancel;
+  /** Whether a frame is crossing a slow link (N8); absent without peers. */
+  readonly isInTransit?: () => boolean;
   /** A summary of the log; absent without one. */
   readonly history?: () => Uint8Array;
   /** See `watchUnsettledLog`; absent without a log. */
@@ -143,6 +145,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     deadlineMs,
     memberId,
     incarnation,
+    isInTransit: options.isInTransit,
     queuedBytesMax: options.queuedWriteBytes,
   });
   const readsUpTo = (appliedIndex: () => number): LinearizableRead =>
@@ -153,6 +156,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
       deadlineMs,
       roundTimeoutMs: electionTimeoutMs,
       createError,
+      convertError: toStoreError,
     });
   const reads = readsUpTo(() => state.current.applied().index);
   // These rounds confirm the leader, and wait for no apply.

@@ -1,7 +1,7 @@
 /** The parts of a replica, joined around its opened log and state. */
 import { nullLogger } from '../../base/ports/logger';
 import { PeerTransport, RAFT_DEFAULTS, RaftNode, type MemberId } from '../../raft';
-import { MemberPeers, peersOf } from '../../raft/service';
+import { MemberPeers, peersOf, type Proposer } from '../../raft/service';
 import { encodeHistory } from '../../raft/transport/codec';
 import { PeerRuns, type PeerRun } from '../../raft/transport/peer-runs';
 import { isMeantToVote } from '../member-id';
@@ -13,7 +13,6 @@ import { assembleStore, requestDeadlineMs, type AssembledStore } from './assembl
 import { Completeness } from './completeness';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
-import { RaftProposer } from './proposals/raft-proposer';
 import { announcedAddress } from './membership/announced-address';
 import { AuthHearing } from './membership/auth-hearing';
 import { AuthSpread } from './membership/auth-spread';
@@ -167,7 +166,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     provisional === undefined
       ? undefined
       : new RaisingProposer({ node, state, clock, provisional, requestId, fail });
-  const proposer = raising ?? new RaftProposer(node);
+  const proposer: Proposer = raising ?? node;
   const link = new LeaderLink({
     network,
     clock,
@@ -207,6 +206,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logEnd: { index: wal.log.lastIndex(), term: lastTerm() },
     provisional,
     holdLog: (index) => node.holdLog(index),
+    isInTransit: node.isInTransit,
     history: () => encodeHistory(node.guard.own()),
     hasUnsettledLog: watchUnsettledLog(node, lastTerm),
     indexCause: (): string | undefined => jobs.space.indexCause,

@@ -272,7 +272,7 @@ function storeOf(count: number, bytes = 0): ReplicatedStore {
 /** Offers a write behind a full window and a queue of `bytes`, where each counts 2 KiB more. */
 async function writeBehind(bytes: number): Promise<string> {
   const proposer = {
-    propose: () => Promise.resolve(),
+    offer: () => undefined,
     leadership: () => ({ term: 1, isLeader: true, leaderId: 'a' }),
     onLeadershipChange: () => () => undefined,
   };

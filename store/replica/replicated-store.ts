@@ -239,11 +239,8 @@ export class ReplicatedStore implements ServedStore {
   }
 
   async currentRevision(): Promise<Revision> {
-    for (;;) {
-      const confirmation = await this.#options.reads.confirm();
-      const revision = this.#options.state.current.revision();
-      if (confirmation.stands()) return revision;
-    }
+    await this.#options.reads.confirm();
+    return this.#options.state.current.revision();
   }
 
   async status(): Promise<MemberStatus> {
@@ -330,15 +327,13 @@ export class ReplicatedStore implements ServedStore {
     if (serializable === true && restart.isBehind) await abortable(restart.caughtUp(), signal);
     if (serializable !== true && hasAlarm(state.current.alarms(), 'corrupt'))
       throw disagreement('read');
-    for (;;) {
-      if (signal?.aborted === true) throw signal.reason;
-      if (serializable !== true) trace?.enter('readIndex');
-      const confirmation =
-        serializable === true ? undefined : await abortable(reads.confirm(), signal);
-      trace?.enter('read');
-      const answer = await abortable(this.#checked(read(state.current)), signal);
-      if (confirmation?.stands() !== false) return answer;
+    signal?.throwIfAborted();
+    if (serializable !== true) {
+      trace?.enter('readIndex');
+      await abortable(reads.confirm(), signal);
     }
+    trace?.enter('read');
+    return await abortable(this.#checked(read(state.current)), signal);
   }
 
   /** Reports corruption that a read finds, so that clients move to another member. */

@@ -1,5 +1,11 @@
 /** Stands in for Raft in tests of a replica's parts. */
-import { decodeFencedProposal, type Leadership, type Proposer } from '../../raft/service';
+import type { RaftError } from '../../raft';
+import {
+  decodeFencedProposal,
+  type Leadership,
+  type OnOffered,
+  type Proposer,
+} from '../../raft/service';
 import { decodeCommand, type Command } from '../command';
 
 /** A proposer whose results the test supplies. */
@@ -7,18 +13,18 @@ export class ScriptedProposer implements Proposer {
   current: Leadership;
   readonly proposed: { term: number; command: Command }[] = [];
   readonly asked: { resolve: (index: number) => void; reject: (error: unknown) => void }[] = [];
-  refusal: Error | undefined;
+  refusal: RaftError | undefined;
   readonly #tells = new Set<(leadership: Leadership) => void>();
 
   constructor(current: Leadership = { term: 3, isLeader: false, leaderId: 'leader' }) {
     this.current = current;
   }
 
-  propose(data: Uint8Array): Promise<void> {
-    if (this.refusal !== undefined) return Promise.reject(this.refusal);
+  offer(data: Uint8Array, onOffered: OnOffered): void {
+    if (this.refusal !== undefined) return onOffered(this.refusal);
     const { term, start } = decodeFencedProposal(data);
     this.proposed.push({ term, command: decodeCommand(data, start) });
-    return Promise.resolve();
+    onOffered(undefined);
   }
 
   readIndex(): Promise<number> {

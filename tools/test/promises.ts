@@ -21,7 +21,7 @@ export const PROMISES: Readonly<Record<string, readonly string[]>> = {
 
   'Within its fault model': ['raft/wal/damage', 'store/engine/level/recovery/recover-files'],
   'An acknowledged write is on the disks of a majority': ['raft/node/raft-node', 'raft/wal/wal'],
-  'Reads are linearizable': ['store/replica/cluster', 'store/replica/lease-read'],
+  'Reads are linearizable': ['store/replica/cluster', 'raft/node/stall'],
   'Watches deliver every change once and in order': ['store/replica/watch-guarantees'],
   'If the leader fails and a majority remains': ['store/replica/failover'],
   'the store applies it exactly once': ['store/state/sessions'],

@@ -4,7 +4,7 @@
  * proposes is applied as one batch.
  */
 import type { Entry, Index, AnyStateMachine, Term } from '../../../raft';
-import type { LeaderLog, Leadership, Proposer } from '../../../raft/service';
+import type { LeaderLog, Leadership, OnOffered, Proposer } from '../../../raft/service';
 
 const TERM = 1 as Term;
 
@@ -30,9 +30,9 @@ export class LocalProposer implements Proposer, LeaderLog {
     this.#lastIndex = machine.applied().index;
   }
 
-  propose(command: Uint8Array): Promise<void> {
+  offer(command: Uint8Array, onOffered: OnOffered): void {
     this.append(TERM, command);
-    return Promise.resolve();
+    onOffered(undefined);
   }
 
   append(_term: number, data: Uint8Array): number {

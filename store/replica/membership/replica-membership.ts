@@ -21,7 +21,7 @@ import type { MemberAddress, MemberInfo, MemberList, Membership } from '../../me
 import { checkRequestBytes } from '../../mvcc';
 import type { Configuration, MemberTable } from '../../state';
 import { conflictOf, refusalError, type WantedChange } from './member-refusals';
-import { toStoreError } from '../proposals/raft-proposer';
+import { toStoreError } from '../proposals/create-error';
 import type { Withdrawals } from '../withdrawal/withdrawals';
 
 /** The part of the Raft node that membership changes use. */

@@ -1,11 +1,16 @@
 /** Tracks the store's commands from proposal to result (S26). */
-import { ProposalTracker, type Demand, type ProposalTrackerOptions } from '../../../raft/service';
+import {
+  ProposalTracker,
+  type Demand,
+  type ProposalTrackerOptions,
+  type ServiceErrors,
+} from '../../../raft/service';
 import type { CommandBody, CommandOrigin, CommandResult } from '../../command';
 import { STORE_LIMITS } from '../../limits';
-import { createError } from './create-error';
+import { createError, toStoreError } from './create-error';
 import { encodeFencedCommand } from './fenced-command';
 
-export interface PendingProposalsOptions extends Omit<ProposalTrackerOptions, 'createError'> {
+export interface PendingProposalsOptions extends Omit<ProposalTrackerOptions, keyof ServiceErrors> {
   readonly memberId: string;
   /** Increases with each start of the member, so that no request ID is used twice. */
   readonly incarnation: number;
@@ -17,7 +22,7 @@ export class PendingProposals extends ProposalTracker<CommandResult> {
 
   constructor(options: PendingProposalsOptions) {
     const { queuedBytesMax = STORE_LIMITS.queuedWriteBytesMax } = options;
-    super({ ...options, createError, queuedBytesMax });
+    super({ ...options, createError, convertError: toStoreError, queuedBytesMax });
     this.#options = options;
   }
 

@@ -7,7 +7,14 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { KeelsonError } from '../../../base/error';
 import { nullLogger } from '../../../base/ports/logger';
 import { Simulator } from '../../../base/test-support/simulator';
-import { simpleConfState, type Entry, type Index, type MemberId, type Term } from '../../../raft';
+import {
+  raftError,
+  simpleConfState,
+  type Entry,
+  type Index,
+  type MemberId,
+  type Term,
+} from '../../../raft';
 import {
   decodeFencedProposal,
   encodeFencedProposal,
@@ -16,7 +23,6 @@ import {
 } from '../../../raft/service';
 import { encodeCommand, type CommandBody, type CommandResult } from '../../command';
 import { MemoryEngine } from '../../engine';
-import { storeError } from '../../errors';
 import type { Revision } from '../../kv';
 import { StateStore } from '../../state';
 import { ScriptedProposer } from '../../test-support/scripted-proposer';
@@ -24,7 +30,7 @@ import { Applier } from '../applier';
 import { AutoCompactor } from '../maintenance/auto-compactor';
 import { ProposerHealth } from '../leader-health';
 import { encodeFencedCommand } from './fenced-command';
-import { createError } from './create-error';
+import { createError, toStoreError } from './create-error';
 import { PendingProposals } from './pending-proposals';
 
 const PUT: CommandBody = {
@@ -140,7 +146,7 @@ t.test('a timed-out proposal has an unknown outcome, unless it reached no log', 
   t.equal(await simulator.runUntilSettled(none), 'RAFT_NO_LEADER none');
   t.equal(proposer.proposed.length, 1);
   proposer.change({ term: 5, isLeader: false, leaderId: 'x' });
-  proposer.refusal = storeError('RAFT_PROPOSAL_DROPPED', 'too much waits');
+  proposer.refusal = raftError('RAFT_PROPOSAL_DROPPED', 'too much waits');
   const late = pending.submit(PUT);
   await simulator.runFor(300);
   proposer.refusal = undefined;
@@ -166,6 +172,7 @@ t.test('a ReadIndex round serves only reads that arrived before it began', async
     deadlineMs: 3_000,
     roundTimeoutMs: 500,
     createError,
+    convertError: toStoreError,
   });
   const done: string[] = [];
   const read = (name: string): void => void reads.confirm().then(() => done.push(name));
@@ -184,7 +191,7 @@ t.test('a ReadIndex round serves only reads that arrived before it began', async
   reads.applied(12);
   await simulator.runFor(1);
   t.same(done, ['a', 'b']);
-  proposer.asked[1]?.reject(storeError('RAFT_LEADER_CHANGED', 'the leader changed'));
+  proposer.asked[1]?.reject(raftError('RAFT_LEADER_CHANGED', 'the leader changed'));
   await simulator.runFor(50);
   t.equal(proposer.asked.length, 3, 'asked again under the new leader (R83)');
   await simulator.runFor(600);
@@ -200,7 +207,7 @@ t.test('a ReadIndex round serves only reads that arrived before it began', async
   t.equal(await failed, 'STORE_TIMEOUT unknown', 'not the error that an earlier read met');
   const rejected = codeOf(reads.confirm());
   await simulator.runFor(1);
-  proposer.asked.at(-1)?.reject(storeError('RAFT_LEADER_CHANGED', 'the leader changed'));
+  proposer.asked.at(-1)?.reject(raftError('RAFT_LEADER_CHANGED', 'the leader changed'));
   await simulator.runFor(1_000);
   const overlapping = codeOf(reads.confirm());
   await simulator.runFor(4_000);

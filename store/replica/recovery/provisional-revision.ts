@@ -5,14 +5,12 @@
  */
 import type { Cancel, Clock } from '../../../base/ports/clock';
 import type { Disk } from '../../../base/ports/disk';
-import { isRaftError, type RaftNode } from '../../../raft';
-import type { Leadership } from '../../../raft/service';
+import { isRaftError, raftError, type RaftError, type RaftNode } from '../../../raft';
+import type { Leadership, OnOffered, Proposer } from '../../../raft/service';
 import type { RequestId } from '../../command';
-import { storeError } from '../../errors';
 import { firstRevision } from '../../first-revision';
 import type { Revision } from '../../kv';
 import { encodeFencedCommand } from '../proposals/fenced-command';
-import { RaftProposer } from '../proposals/raft-proposer';
 import { openIdentity } from '../records/identity';
 import type { IdentityRecord } from '../records/identity-record';
 import type { ServedState } from '../replica-state';
@@ -41,14 +39,13 @@ interface RaisingParts {
 }
 
 /** The proposer of a member that starts at a provisional revision. */
-export class RaisingProposer extends RaftProposer {
+export class RaisingProposer implements Proposer {
   readonly #parts: RaisingParts;
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   #isRaised = false;
   #cancelRetry: Cancel | undefined;
 
   constructor(parts: RaisingParts) {
-    super(parts.node);
     this.#parts = parts;
     parts.node.onLeadershipChange(() => {
       this.#proposeRaise();
@@ -69,20 +66,25 @@ export class RaisingProposer extends RaftProposer {
     this.#cancelRetry?.();
   }
 
-  override propose(command: Uint8Array): Promise<void> {
-    return this.#isRaised ? super.propose(command) : notRaised();
+  offer(command: Uint8Array, onOffered: OnOffered): void {
+    if (this.#isRaised) this.#parts.node.offer(command, onOffered);
+    else onOffered(notRaised());
   }
 
-  override readIndex(): Promise<number> {
-    return this.#isRaised ? super.readIndex() : notRaised();
+  readIndex(): Promise<number> {
+    return this.#isRaised ? this.#parts.node.readIndex() : Promise.reject(notRaised());
   }
 
-  override leadership(): Leadership {
-    const known = super.leadership();
+  soleReadIndex(): number | undefined {
+    return this.#isRaised ? this.#parts.node.soleReadIndex() : undefined;
+  }
+
+  leadership(): Leadership {
+    const known = this.#parts.node.leadership();
     return this.#isRaised ? known : { term: known.term, isLeader: false, leaderId: undefined };
   }
 
-  override onLeadershipChange(tell: (leadership: Leadership) => void): () => void {
+  onLeadershipChange(tell: (leadership: Leadership) => void): () => void {
     this.#listeners.add(tell);
     return () => this.#listeners.delete(tell);
   }
@@ -108,7 +110,7 @@ export class RaisingProposer extends RaftProposer {
   }
 }
 
-function notRaised(): Promise<never> {
+function notRaised(): RaftError {
   const message = 'The restored cluster has no leader yet. Start a majority of its members';
-  return Promise.reject(storeError('RAFT_NO_LEADER', message));
+  return raftError('RAFT_NO_LEADER', message);
 }
