@@ -6,6 +6,7 @@ import { assert } from '../../base/assert';
 import { bytePool } from '../../base/encoding/byte-pool';
 import { utf8, viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
+import { writeHexId } from '../../base/encoding/hex-id';
 import type { DecodeOptions } from '../../base/protobuf';
 import type { MemberId, Message, Proposal } from '../core';
 import type { History } from '../core/history';
@@ -65,6 +66,9 @@ export interface DecodedBatch {
 /** Every frame starts with `fixed32 crc = 1`: this tag and four bytes. */
 const CRC_TAG = 0x0d;
 const CRC_BYTES = 5;
+/** In a batch, `fixed64 from = 2` and `fixed64 to = 3` follow. */
+const RECEIVER_TAG = 0x19;
+const RECEIVER_AT = CRC_BYTES + 10;
 const TEXT_BYTES_MAX = 500;
 /** Two length prefixes of up to 6 bytes, and six numbers of up to 9. */
 const MESSAGE_OVERHEAD_BYTES = 66;
@@ -131,6 +135,18 @@ export function encodeBatch(
   });
   const batch = { crc: 0, from, to, messages: mapped, syncedIndex, history };
   return sealFrame(proto.Batch.encodePooled(batch, 0, framePool));
+}
+
+/** A copy of an encoded batch, for another receiver. */
+export function readdressBatch(frame: Uint8Array, to: MemberId): Uint8Array {
+  assert(frame[RECEIVER_AT - 1] === RECEIVER_TAG, 'the receiver follows the sender');
+  const copy = framePool(frame.length);
+  copy.set(frame);
+  // An ID's digits are big-endian, and protobuf is little-endian.
+  const id = copy.subarray(RECEIVER_AT, RECEIVER_AT + 8);
+  writeHexId(id, 0, to);
+  id.reverse();
+  return sealFrame(copy);
 }
 
 /** Encodes data that the application of one member sends to that of another (N10). */

@@ -30,6 +30,7 @@ import {
   type StateSnapshot,
 } from './snapshot-types';
 import type { FrameInTransit, PeerOptions, PeerStatus } from './transport';
+import { TurnEncoder } from './turn-encoder';
 import type { Transport, TransportReceiver } from './transport';
 
 /** The identity, peers, timeouts and callbacks of a {@link PeerTransport}. */
@@ -163,9 +164,10 @@ export class PeerTransport implements Transport {
 
   send(messages: readonly Message[]): void {
     if (this.#isClosed) return;
+    const encoder = new TurnEncoder();
     for (const peer of this.#peers.values()) {
       const own = messages.filter(({ to }) => to === peer.known.id);
-      if (own.length > 0) peer.send(own);
+      if (own.length > 0) peer.send(own, encoder);
     }
   }
 

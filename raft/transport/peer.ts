@@ -23,7 +23,7 @@ import {
 } from '../../base/ports/network';
 import type { MemberId, Message } from '../core';
 import { RAFT_LIMITS } from '../limits';
-import { decodeBatch, decodeHello, encodeApplication, encodeBatch, encodeHello } from './codec';
+import { decodeBatch, decodeHello, encodeApplication, encodeHello } from './codec';
 import { messageBytes, type DecodedBatch } from './codec';
 import { reportDial } from './dial-outcome';
 import { FrameProgress } from './frame-progress';
@@ -33,6 +33,7 @@ import { isBulk, OutboundQueue } from './outbound-queue';
 import { PeerAddresses } from './peer-addresses';
 import type { PeerContext } from './peer-context';
 import type { PeerOptions, FrameInTransit, PeerStatus } from './transport';
+import { TurnEncoder } from './turn-encoder';
 
 const RECONNECT_MIN_MS = 50;
 const LOG_EVERY_MS = 60_000;
@@ -173,7 +174,7 @@ export class Peer {
   }
 
   /** Sends messages, or queues them, or drops them and reports it (R34). */
-  send(messages: readonly Message[]): void {
+  send(messages: readonly Message[], encoder: TurnEncoder): void {
     const link = this.#outbound;
     if (link === undefined) {
       this.#dropped += messages.length;
@@ -181,7 +182,7 @@ export class Peer {
       return;
     }
     if (this.#queue.length === 0 && link.bufferedBytes < LINK_BUFFER_BYTES_MAX) {
-      this.#sendFrames(link, messages);
+      this.#sendFrames(link, messages, encoder);
       return;
     }
     mark('peer queue used');
@@ -235,11 +236,13 @@ export class Peer {
 
   #flush(link: Link): void {
     while (this.#queue.length > 0 && link.bufferedBytes < LINK_BUFFER_BYTES_MAX) {
-      this.#sendFrames(link, this.#queue.take(FRAME_BYTES_SOFT, RAFT_LIMITS.messagesPerFrameMax));
+      const messages = this.#queue.take(FRAME_BYTES_SOFT, RAFT_LIMITS.messagesPerFrameMax);
+      this.#sendFrames(link, messages, new TurnEncoder());
     }
   }
 
-  #sendFrames(link: Link, messages: readonly Message[]): void {
+  #sendFrames(link: Link, messages: readonly Message[], encoder: TurnEncoder): void {
+    if (messages.length === 1) return this.#sendFrame(link, messages, encoder);
     let frame: Message[] = [];
     let bytes = 0;
     for (const message of messages) {
@@ -247,19 +250,19 @@ export class Peer {
       const isFull =
         bytes + size > FRAME_BYTES_SOFT || frame.length >= RAFT_LIMITS.messagesPerFrameMax;
       if (isFull && frame.length > 0) {
-        this.#sendFrame(link, frame);
+        this.#sendFrame(link, frame, encoder);
         frame = [];
         bytes = 0;
       }
       frame.push(message);
       bytes += size;
     }
-    if (frame.length > 0) this.#sendFrame(link, frame);
+    if (frame.length > 0) this.#sendFrame(link, frame, encoder);
   }
 
-  #sendFrame(link: Link, messages: readonly Message[]): void {
+  #sendFrame(link: Link, messages: readonly Message[], encoder: TurnEncoder): void {
     const { runs, histories } = this.#context.own;
-    const frame = encodeBatch(messages, runs?.syncedIndex(messages), histories?.newsFor(link));
+    const frame = encoder.encode(messages, runs?.syncedIndex(messages), histories?.newsFor(link));
     if (link.send(frame)) return;
     this.#dropped += messages.length;
     this.#reportUnreachable();
