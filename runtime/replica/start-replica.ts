@@ -181,7 +181,7 @@ async function assemble(
     clientUrls,
     peerUrlsOf,
     tapsOf,
-    hasDirectClients: () => etcd.isUsed,
+    mayBePassive: true,
     onWrite: metrics.onWrite,
     waitsForSpace: true,
   }).catch(explainListenFailure);

@@ -10,6 +10,7 @@ import { memoryBudget } from '../memory-budget';
 import { KvServer } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
+import { Attention } from './attention';
 import { Completeness } from './completeness';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
@@ -147,7 +148,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     isRemovedMember,
     isMeantToVote,
     onFirstContact: (id, logId, starts) => memberPeers.contact(id, logId, starts),
-    isPassive: (): boolean => server.connections === 0 && options.hasDirectClients?.() === false,
+    isPassive: (): boolean => attention.isPassive,
     settings,
     wal,
     transport,
@@ -179,6 +180,15 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     atLeader: () => assembled.store,
   });
 
+  const attention: Attention = new Attention({
+    clock,
+    status: () => node.status(),
+    // A native connection opens a watch without waiting, so its member must be current already.
+    isFollowed: () =>
+      options.mayBePassive !== true || server.connections > 0 || assembled.hasWatches(),
+    hasRequests: () => assembled.hasRequests(),
+    catchUp: () => assembled.store.currentRevision(),
+  });
   const load = new LoadMonitor(clock, logger, config.slowThresholds);
   const lastTerm = (): number => wal.log.termAt(wal.log.lastIndex()) ?? 0;
   const assembled: AssembledStore = assembleStore({
@@ -206,6 +216,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logEnd: { index: wal.log.lastIndex(), term: lastTerm() },
     provisional,
     holdLog: (index) => node.holdLog(index),
+    attend: () => attention.attend(),
     isInTransit: node.isInTransit,
     history: () => encodeHistory(node.guard.own()),
     hasUnsettledLog: watchUnsettledLog(node, lastTerm),
