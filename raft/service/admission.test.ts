@@ -25,11 +25,14 @@ function model({ perSecond = 100 } = {}) {
     leaderId: 'a' as string | undefined,
     logMax: 0,
   };
+  const createError = (kind: string, message: string) =>
+    new KeelsonError(kind, message, { retriable: true });
   const tracker = new ProposalTracker<void>({
     clock,
     deadlineMs: 6_000,
-    createError: (kind, message) => new KeelsonError(kind, message, { retriable: true }),
-    convertError: (error) => error,
+    createError,
+    convertError: (error) =>
+      error.code === 'RAFT_NO_LEADER' ? createError('noLeader', '') : error,
     isInTransit: () => cluster.isInTransit,
     proposer: {
       offer: (data, onOffered) => {
