@@ -105,25 +105,10 @@ export class EtcdCallMetrics {
     metadata: Parameters<MeterCall>[1],
   ): ReturnType<MeterCall> => {
     const counts = this.#methods.get(method.path) ?? this.#add(method);
-    const startMs = this.#clock.monotonicMs();
-    counts.started += 1;
-    const version = String(metadata['client-api-version']);
-    const type = method.kind === 'unary' ? 'unary' : 'stream';
-    this.#versions.add(type, API_VERSION.test(version) ? version : 'unknown');
-    return {
-      received: (bytes) => {
-        counts.receivedMessages += 1;
-        this.#bytes.received += bytes;
-      },
-      sent: (bytes) => {
-        counts.sentMessages += 1;
-        this.#bytes.sent += bytes;
-      },
-      ended: (outcome) => {
-        counts.outcomes.set(outcome, (counts.outcomes.get(outcome) ?? 0) + 1);
-        counts.durations?.observe((this.#clock.monotonicMs() - startMs) / 1_000);
-      },
-    };
+    const version = metadata['client-api-version'];
+    const isKnown = typeof version === 'string' && API_VERSION.test(version);
+    this.#versions.add(method.kind === 'unary' ? 'unary' : 'stream', isKnown ? version : 'unknown');
+    return new CountedCall(counts, this.#bytes, this.#clock);
   };
 
   /** Completed calls, for `keelson_store_requests_total`. */
@@ -162,6 +147,38 @@ export class EtcdCallMetrics {
     for (const code of WATCHED_CODES) this.#handled.increment([...labels, code], 0);
     this.#methods.set(path, counts);
     return counts;
+  }
+}
+
+/** One call, from its start. */
+class CountedCall implements ReturnType<MeterCall> {
+  readonly #counts: MethodCounts;
+  readonly #bytes: Record<'received' | 'sent', number>;
+  readonly #clock: Clock;
+  readonly #startMs: number;
+
+  constructor(counts: MethodCounts, bytes: Record<'received' | 'sent', number>, clock: Clock) {
+    this.#counts = counts;
+    this.#bytes = bytes;
+    this.#clock = clock;
+    this.#startMs = clock.monotonicMs();
+    counts.started += 1;
+  }
+
+  received(bytes: number): void {
+    this.#counts.receivedMessages += 1;
+    this.#bytes.received += bytes;
+  }
+
+  sent(bytes: number): void {
+    this.#counts.sentMessages += 1;
+    this.#bytes.sent += bytes;
+  }
+
+  ended(outcome: string): void {
+    const { outcomes, durations } = this.#counts;
+    outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
+    durations?.observe((this.#clock.monotonicMs() - this.#startMs) / 1_000);
   }
 }
 

@@ -78,9 +78,9 @@ export class RequestTrace {
   }
 
   /** Ends the current stage. */
-  enter(stage: Stage | undefined, atMs = this.#nowMs()): void {
+  enter(stage: Stage | undefined, atMs?: number): void {
     if (this.#stage === undefined || this.#stage === stage) return;
-    const ms = Math.floor(atMs) - this.#sinceMs;
+    const ms = Math.floor(atMs ?? this.#nowMs()) - this.#sinceMs;
     if (ms > 0) {
       this.#lap = { stage: this.#stage, ms, before: this.#lap };
       this.durationMs += ms;

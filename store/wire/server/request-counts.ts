@@ -13,9 +13,9 @@ export class RequestCounts {
   readonly #kinds = new Map<string, Map<string, number>>();
 
   add(kind: string, outcome: string): void {
-    const outcomes = this.#kinds.get(kind) ?? new Map<string, number>();
+    let outcomes = this.#kinds.get(kind);
+    if (outcomes === undefined) this.#kinds.set(kind, (outcomes = new Map<string, number>()));
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
-    this.#kinds.set(kind, outcomes);
   }
 
   list(): readonly RequestCount[] {
