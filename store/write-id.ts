@@ -1,4 +1,5 @@
 /** How a client identifies a write, so that it can send it again (Raft §6.3; S54). */
+import type { Caller } from './auth';
 import type { Traced } from './load/request-trace';
 
 /** A client's entry in the replicated session table. */
@@ -27,4 +28,6 @@ export interface WriteAttempt extends Traced {
   readonly timeoutMs?: number | undefined;
   /** Identifies a client that has no session, so that it gets its share under overload. */
   readonly connection?: symbol | undefined;
+  /** Whose permissions apply (S51); absent for a trusted client. Only the member sets it. */
+  readonly caller?: Caller | undefined;
 }

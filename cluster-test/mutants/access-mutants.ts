@@ -20,12 +20,24 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
     rule: 'S51',
     patches: [
       {
-        file: 'store/replica/proposals/client-writes.ts',
+        file: 'store/replica/proposals/pending-proposals.ts',
         old: `{ writeId, ...(caller && { caller }) }`,
         new: `{ writeId }`,
       },
     ],
     killers: [test('store/wire/access/access')],
+  },
+  {
+    name: 'a write is proposed as trusted while authentication is off',
+    rule: 'S51',
+    patches: [
+      {
+        file: 'store/wire/access/user-store.ts',
+        old: `return give({ ...attempt, caller: ANONYMOUS });`,
+        new: `return give({ ...attempt, caller: undefined });`,
+      },
+    ],
+    killers: [test('store/wire/access/user-store')],
   },
   {
     name: 'whatever says that it is a member is one',

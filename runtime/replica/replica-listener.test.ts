@@ -331,7 +331,7 @@ t.test('the process metrics follow the process', { skip: process.platform !== 'l
 
 t.test('clients of etcd wait as all others do for a rebuilt state (R85)', async (t) => {
   // Who asks for a page asks nothing of the store.
-  const kv = { as: () => kv };
+  const kv = {};
   const replica = { gap: 'rebuilt', figures: () => HEALTHY, kv, clientMemory: new ClientMemory() };
   const face = new EtcdFace(new RealClock());
   const network = new WsNetwork({ security: { kind: 'plaintext' }, web: face });

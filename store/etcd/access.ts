@@ -1,5 +1,5 @@
 /** Authenticates calls as etcd does: by token, else by client certificate, else as anonymous. */
-import { ANONYMOUS, type AuthTable } from '../auth';
+import type { AuthTable } from '../auth';
 import {
   BY_COMMON_NAME,
   byCertificate,
@@ -26,7 +26,6 @@ type Calling = Pick<
 /** Identifies the caller of each call. */
 export class Access {
   readonly tokens: TokenProvider;
-  readonly #unnamed: ServedStore;
   readonly #store: ServedStore;
   readonly #holderOf: CertificateRule;
   readonly #taps: Taps | undefined;
@@ -37,7 +36,6 @@ export class Access {
     this.#holderOf = holderOf;
     this.#taps = member.taps;
     this.tokens = jwt ? new JwtTokens(member, jwt) : new Tokens(member);
-    this.#unnamed = store.as(ANONYMOUS);
   }
 
   /** The store, restricted to the permissions of this call's user. */
@@ -63,15 +61,13 @@ export class Access {
   /** Like {@link storeOf}, for a caller that shows the request to {@link tapOf} itself. */
   untappedStoreOf(call: Calling): UserStore {
     const { certificate, trace } = call;
-    const unnamed = this.#unnamed;
     const token = tokenOf(call);
     if (token === undefined) {
       const identify = (auth: AuthTable): Identified =>
         byCertificate(certificate && this.#holderOf(certificate), auth);
-      return new UserStore(this.#store, { unnamed, identify });
+      return new UserStore(this.#store, { identify });
     }
     return new UserStore(this.#store, {
-      unnamed,
       identify: (auth) => {
         const caller = this.tokens.identify(auth, token);
         if (trace !== undefined && typeof caller !== 'string') trace.client.user = caller.user;

@@ -11,6 +11,7 @@ import { MemoryEngine } from '../engine';
 import { openLocalStore } from '../replica';
 import { EtcdCaller, SERVED, startEtcdMember, withEtcd } from '../test-support/etcd-member';
 import { double } from '../test-support/wire-world';
+import type { WriteAttempt } from '../write-id';
 import { Auth, KV, Lease, Maintenance, PERMISSION_TYPES, Watch, type Of } from './proto';
 
 type Events = AsyncIterator<Of<typeof Watch.watch.response>>;
@@ -249,13 +250,9 @@ t.test(
     const local = await openLocalStore({ engine, clock: new RealClock(), random, ...SERVED });
     const proposed: string[] = [];
     const store = double(local.kv, {
-      as: (user) => {
-        const own = local.kv.as(user);
-        const revokeLease = (leaseId: string): ReturnType<typeof own.revokeLease> => {
-          proposed.push(user.user);
-          return own.revokeLease(leaseId);
-        };
-        return double(own, { revokeLease });
+      revokeLease: (leaseId, attempt?: WriteAttempt) => {
+        proposed.push(attempt?.caller?.user ?? '');
+        return local.kv.revokeLease(leaseId, attempt);
       },
     });
     const { caller } = await withEtcd(t, { store });

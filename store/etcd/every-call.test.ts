@@ -73,7 +73,6 @@ function lagging(store: ServedStore, lag: { table?: AuthTable }): ServedStore {
       events: (request) => retained.events(request).then(caughtUp),
     },
     auth: () => lag.table ?? store.auth(),
-    as: (caller) => lagging(store.as(caller), lag),
   });
 }
 

@@ -25,7 +25,6 @@ t.test(
     });
     t.teardown(() => local.close());
     const attempts: TxnAttempt[] = [];
-    local.kv.as = () => local.kv;
     local.kv.txn = (_txn, attempt = {}) => {
       attempts.push(attempt);
       return Promise.reject(storeError('STORE_OVERLOADED', 'busy'));

@@ -177,7 +177,6 @@ t.test('a unary call that requires a leader waits for the result of an election'
   const reads = new EventEmitter();
   let compactions = 0;
   const store: object = {
-    as: () => store,
     auth: () => EMPTY_AUTH_TABLE,
     currentRevision: () => new Promise((resolve, reject) => reads.emit('read', resolve, reject)),
     compact: () => Promise.resolve({ revision: ++compactions }),

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/ports/logger';
 import type { Random } from '../../base/ports/random';
 import { LinearizableRead, type LeaderLog, type Proposer } from '../../raft/service';
 import type { CommandBody, CommandResult } from '../command';
-import { isCorruption, type StoreError } from '../errors';
+import { isCorruption, isStoreError, type StoreError } from '../errors';
 import { WatchFeed } from '../feed';
 import type { MemberStatus, TransferResult } from '../member-status';
 import type { RequestLimits } from '../limits';
@@ -144,7 +144,15 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   const { memberId, incarnation, electionTimeoutMs, historyKeptMs, historyKeptRevisions } = options;
   const { tuning } = state.current;
   const deadlineMs = requestDeadlineMs(electionTimeoutMs);
+  const checked = <T>(read: Promise<T>): Promise<T> =>
+    read.catch((error: unknown) => {
+      if (isStoreError(error) && error.code === 'STORE_CORRUPT') onDamage(error);
+      throw error;
+    });
   const proposals = new PendingProposals({
+    state,
+    checked,
+    indexCause: options.indexCause,
     proposer,
     clock,
     deadlineMs,
@@ -232,8 +240,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     leases,
     random: random.fork('leases'),
     leaseTtlSecondsMin: Math.ceil((1.5 * electionTimeoutMs) / 1_000),
-    onDamage,
-    indexCause: options.indexCause,
+    checked,
     attend: options.attend,
     hasUnsettledLog: options.hasUnsettledLog,
     askLeader: (ask) => options.askLeader(ask),

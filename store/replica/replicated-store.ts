@@ -7,9 +7,9 @@ import { abortable } from '../../base/async/abortable';
 import type { Random } from '../../base/ports/random';
 import type { LinearizableRead } from '../../raft/service';
 import { complementOf, hasAlarm, shownAlarms, type Alarm } from '../alarm';
-import type { AuthChange, AuthTable, Caller } from '../auth';
+import type { AuthChange, AuthTable } from '../auth';
 import { disagreement, optimisticDeleteTxn, optimisticPutTxn } from '../command';
-import { isStoreError, storeError, type StoreError } from '../errors';
+import { storeError, type StoreError } from '../errors';
 import { openLocalWatch, type WatchFeed } from '../feed';
 import type {
   CountResult,
@@ -55,7 +55,6 @@ import { LeaderLeases, withLocalKeys, type LeaseCall } from './leases/leader-lea
 import type { LeaseKeeper } from './leases/lease-keeper';
 import { grantLease, revokeLease } from './leases/lease-writes';
 import { retainedHistory } from './retained-history';
-import { ClientWrites } from './proposals/client-writes';
 import type { PendingProposals } from './proposals/pending-proposals';
 import { checkMemberBytes, checkTxnLimits } from './proposals/request-limits';
 import type { RestartCatchUp } from './recovery/restart-catch-up';
@@ -79,11 +78,10 @@ export interface ReplicatedStoreOptions {
   readonly random: Random;
   /** The minimum TTL, which must outlast an election (S41). */
   readonly leaseTtlSecondsMin: number;
-  /** Called when a read finds corruption (S7). */
-  readonly onDamage: (error: StoreError) => void;
+  /** Reports corruption that a read finds, so that clients move to another member (S7). */
+  readonly checked: <T>(read: Promise<T>) => Promise<T>;
   /** Runs a call on the leader, here or elsewhere, and retries it if the leader changes. */
   readonly askLeader: AskLeader;
-  readonly indexCause?: (() => string | undefined) | undefined;
   readonly hasUnsettledLog?: (() => boolean) | undefined;
   readonly attend?: (() => Promise<void> | undefined) | undefined;
   readonly status: () => Promise<MemberStatus>;
@@ -93,8 +91,6 @@ export interface ReplicatedStoreOptions {
   readonly sessionsMax: number;
   readonly undeleteKeptMs: number;
   readonly limits: RequestLimits;
-  /** The user that commands are authorized for; absent for a trusted client. */
-  readonly caller?: Caller;
 }
 
 /** The store of one replica. */
@@ -103,14 +99,14 @@ export class ReplicatedStore implements ServedStore {
   readonly turns: MemberTurns;
   readonly atLeader: ServedLeases;
   readonly #options: ReplicatedStoreOptions;
-  readonly #writes: ClientWrites;
+  readonly #proposals: PendingProposals;
 
   constructor(options: ReplicatedStoreOptions) {
     this.#options = options;
     this.membership = options.membership;
     this.turns = options.turns;
+    this.#proposals = options.proposals;
     const { leases, state } = options;
-    this.#writes = new ClientWrites({ ...options, checked: (read) => this.#checked(read) });
     this.atLeader = new LeaderLeases({
       keeper: leases,
       revision: () => state.current.revision(),
@@ -146,7 +142,9 @@ export class ReplicatedStore implements ServedStore {
       checkKey(key) ?? checkMemberBytes(key.length + value.length, requestBytesMax, options);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticPutTxn(key, value, expectedModRevision, options.leaseId);
-    return this.#writes.submitPut(txn, options, expectedModRevision === 0).then(toOptimisticResult);
+    return this.#proposals
+      .writePut(txn, options, expectedModRevision === 0)
+      .then(toOptimisticResult);
   }
 
   optimisticDelete(
@@ -157,7 +155,7 @@ export class ReplicatedStore implements ServedStore {
     const refusal = checkKey(key);
     if (refusal !== undefined) return Promise.reject(refusal);
     const txn = optimisticDeleteTxn(key, expectedModRevision);
-    return this.#writes.submit({ kind: 'txn', txn }, attempt).then((applied) => {
+    return this.#proposals.write({ kind: 'txn', txn }, attempt).then((applied) => {
       const result = toOptimisticResult(applied);
       if (result.succeeded) attempt.trace?.deleted(1, result.revision, { key });
       return result;
@@ -174,9 +172,10 @@ export class ReplicatedStore implements ServedStore {
     refuse(checkTxnLimits(txn, limits, attempt));
     if (isReadOnly(txn))
       return counted(txn, attempt, await this.#read(attempt, (served) => served.read(txn)));
-    if (!isAlwaysBounded(txn, state.current)) await this.#checked(prepareTxn(txn, state, attempt));
+    if (!isAlwaysBounded(txn, state.current))
+      await this.#options.checked(prepareTxn(txn, state, attempt));
     const body = { kind: 'txn', txn } as const;
-    let result = await this.#writes.submit(body, attempt);
+    let result = await this.#proposals.write(body, attempt);
     // Apply leaves a result that is too large for it to the proposer.
     if (result.kind === 'repeat')
       result = await originalResult(body, result.outcome, following(state));
@@ -184,14 +183,14 @@ export class ReplicatedStore implements ServedStore {
   }
 
   grantLease(ttlSeconds: number, options: LeasedAttempt = {}): Promise<LeaseGrant> {
-    return grantLease(this.#writes, this.#options, ttlSeconds, options);
+    return grantLease(this.#proposals, this.#options, ttlSeconds, options);
   }
 
   revokeLease(
     leaseId: string,
     attempt: WriteAttempt = {},
   ): Promise<{ readonly revision: Revision }> {
-    return revokeLease(this.#writes, this.#options.leases, leaseId, attempt);
+    return revokeLease(this.#proposals, this.#options.leases, leaseId, attempt);
   }
 
   keepAliveLease(...asked: Parameters<ServedLeases['keepAliveLease']>): Promise<LeaseRenewal> {
@@ -224,7 +223,7 @@ export class ReplicatedStore implements ServedStore {
     attempt: WriteAttempt = {},
   ): Promise<{ readonly revision: Revision }> {
     const result = pick(
-      await this.#writes.submit({ kind: 'compact', revision }, attempt),
+      await this.#proposals.write({ kind: 'compact', revision }, attempt),
       'compact',
     );
     return { revision: result.revision };
@@ -234,7 +233,7 @@ export class ReplicatedStore implements ServedStore {
     const { random, sessionsMax } = this.#options;
     const token = random.below(2 ** 32);
     return pick(
-      await this.#writes.submit({ kind: 'openSession', token, sessionsMax }),
+      await this.#proposals.write({ kind: 'openSession', token, sessionsMax }),
       'openSession',
     ).session;
   }
@@ -259,25 +258,32 @@ export class ReplicatedStore implements ServedStore {
 
   async historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash> {
     await this.attend();
-    return this.#checked(this.#options.state.current.events.historyHash(revision, signal));
+    return this.#options.checked(this.#options.state.current.events.historyHash(revision, signal));
   }
 
   async sizes(request: SizesRequest): Promise<SizesPage> {
     await this.attend();
-    return this.#checked(this.#options.state.current.sizes(request));
+    return this.#options.checked(this.#options.state.current.sizes(request));
   }
 
   get retained(): RetainedHistory {
     return retainedHistory(this.#options, (use) => this.#read({}, use));
   }
 
-  async setAlarm({ kind, memberId }: Alarm, isRaised: boolean): Promise<void> {
+  async setAlarm(
+    { kind, memberId }: Alarm,
+    isRaised: boolean,
+    attempt?: WriteAttempt,
+  ): Promise<void> {
     // A write before the alarm's return could act on a hidden key, or end the member (S7).
     const damage = this.#options.state.damage?.found;
     if (kind === 'corrupt' && !isRaised && damage !== undefined) throw damage;
-    await this.#writes.submit({ kind: 'alarm', alarm: complementOf({ kind, memberId }), isRaised });
+    await this.#proposals.write(
+      { kind: 'alarm', alarm: complementOf({ kind, memberId }), isRaised },
+      attempt,
+    );
     if (!isRaised)
-      await this.#writes.submit({ kind: 'alarm', alarm: { kind, memberId }, isRaised });
+      await this.#proposals.write({ kind: 'alarm', alarm: { kind, memberId }, isRaised }, attempt);
   }
 
   readableSince(user: string, range: KeyRange): number {
@@ -288,13 +294,15 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.state.current.auth();
   }
 
-  async changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }> {
-    const { revision } = pick(await this.#writes.submit({ kind: 'auth', change }), 'auth');
+  async changeAuth(
+    change: AuthChange,
+    attempt?: WriteAttempt,
+  ): Promise<{ readonly revision: Revision }> {
+    const { revision } = pick(
+      await this.#proposals.write({ kind: 'auth', change }, attempt),
+      'auth',
+    );
     return { revision };
-  }
-
-  as(caller: Caller): ServedStore {
-    return new ReplicatedStore({ ...this.#options, caller });
   }
 
   /** Precedes a read of the local state, which may lag on a passive follower (R16). */
@@ -345,15 +353,7 @@ export class ReplicatedStore implements ServedStore {
       await abortable(reads.confirm(), signal);
     }
     trace?.enter('read');
-    return await abortable(this.#checked(read(state.current)), signal);
-  }
-
-  /** Reports corruption that a read finds, so that clients move to another member. */
-  #checked<T>(read: Promise<T>): Promise<T> {
-    return read.catch((error: unknown) => {
-      if (isStoreError(error) && error.code === 'STORE_CORRUPT') this.#options.onDamage(error);
-      throw error;
-    });
+    return await abortable(this.#options.checked(read(state.current)), signal);
   }
 }
 

@@ -105,7 +105,7 @@ t.test('the parts of a list that the store starts again are dropped', async (t) 
 
 t.test('a long read stops at the memory limit or when its caller leaves', async (t) => {
   const { store } = await withPairs(t, Array<number>(30).fill(200_000));
-  const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' });
+  const user = new UserStore(store, { identify: () => 'trusted' });
   for (const selection of [{}, { order: 'descending' }] as const) {
     const budget = new ClientMemory({ bytesMax: 1_000_000 });
     const memory = budget.open({ address: 'test', close: () => undefined });
@@ -129,7 +129,7 @@ t.test('a long read is whole although its caller lost access for a moment', asyn
   let checks = 0;
   const identify = () => (++checks === 5 ? 'invalidAuthToken' : 'trusted');
   const source = {
-    store: new UserStore(store, { unnamed: store, identify }),
+    store: new UserStore(store, { identify }),
     catchUp: () => Promise.resolve(),
     memory: loneShare(),
     slots: new ReadSlots(),
@@ -148,7 +148,7 @@ t.test('a long read frees its slot before it ends', async (t) => {
   const list = store.list.bind(store);
   store.list = (...asked) =>
     list(...asked).then((found) => slots.inTurn(call, () => Promise.resolve(found)));
-  const user = new UserStore(store, { unnamed: store, identify: () => 'trusted' });
+  const user = new UserStore(store, { identify: () => 'trusted' });
   const source = { store: user, catchUp: () => Promise.resolve(), memory, slots, call };
   t.equal((await readRange(source, READ_ALL, true)).count, 25);
 });

@@ -2,7 +2,6 @@
 import t, { type Test } from 'tap';
 import { prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { delay } from '../../../base/ports/clock';
-import { ANONYMOUS } from '../../auth';
 import type { TxnKv } from '../../kv';
 import type { ReplicaConfig } from '..';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
@@ -231,7 +230,6 @@ t.test('a stalled apply neither delays nor widens the renewals of a user (S51)',
   await run(far.grantLease(2, { leaseId }));
   await run(near.currentRevision());
   const eve = new UserStore(far, {
-    unnamed: far.as(ANONYMOUS),
     identify: ({ revision }) => ({ user: 'eve', authRevision: revision }),
   });
   stall(500, [leader]);
@@ -294,7 +292,6 @@ t.test('a lease outlasts a change of roles that its renewals must wait for (S43)
   await run(near.changeAuth({ kind: 'userGrantRole', user: 'root', role: 'root' }));
   await run(near.changeAuth({ kind: 'enable', tokenSecret: 'secret' }));
   const root = new UserStore(near, {
-    unnamed: near.as(ANONYMOUS),
     identify: ({ revision }) => ({ user: 'root', authRevision: revision }),
   });
   await run(near.grantLease(2, { leaseId }));

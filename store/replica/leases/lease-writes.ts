@@ -8,7 +8,7 @@ import { checkLeaseId, checkLeaseTtl } from '../../lease';
 import type { LeasedAttempt } from '../../wire';
 import type { WriteAttempt } from '../../write-id';
 import type { LeaseKeeper } from './lease-keeper';
-import type { ClientWrites } from '../proposals/client-writes';
+import type { PendingProposals } from '../proposals/pending-proposals';
 import { pick } from '../proposals/results';
 
 const LEASE_ID_ATTEMPTS = 8;
@@ -20,7 +20,7 @@ interface GrantSettings {
 
 /** Grants a lease under the chosen ID, or under a random one. */
 export async function grantLease(
-  writes: ClientWrites,
+  proposals: PendingProposals,
   { random, leaseTtlSecondsMin }: GrantSettings,
   ttlSeconds: number,
   options: LeasedAttempt,
@@ -32,7 +32,10 @@ export async function grantLease(
   for (let attempt = 1; ; attempt++) {
     const leaseId = chosen === NO_ID ? randomHexId(random, 63) : chosen;
     try {
-      const result = await writes.submit({ kind: 'leaseGrant', leaseId, ttlSeconds: ttl }, options);
+      const result = await proposals.write(
+        { kind: 'leaseGrant', leaseId, ttlSeconds: ttl },
+        options,
+      );
       const granted = pick(result, 'leaseGrant');
       return {
         revision: granted.revision,
@@ -49,7 +52,7 @@ export async function grantLease(
 
 /** Revokes a lease. The keeper knows of that while the outcome is open. */
 export async function revokeLease(
-  writes: ClientWrites,
+  proposals: PendingProposals,
   leases: LeaseKeeper,
   leaseId: string,
   attempt: WriteAttempt,
@@ -59,7 +62,7 @@ export async function revokeLease(
   const notRevoked = leases.revoking(leaseId);
   try {
     const { revision, deleted } = pick(
-      await writes.submit({ kind: 'leaseRevoke', leaseId }, attempt),
+      await proposals.write({ kind: 'leaseRevoke', leaseId }, attempt),
       'leaseRevoke',
     );
     attempt.trace?.deleted(deleted, revision, `lease ${leaseId}`);

@@ -6,12 +6,14 @@
 import { deepEqual } from 'node:assert';
 import t, { type Test } from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
+import { ManualClock } from '../../../base/test-support/manual-clock';
 import type { QuotaExemption } from '../../alarm';
-import { optimisticPutTxn, type CommandBody } from '../../command';
+import { optimisticPutTxn } from '../../command';
 import type { Revision, Txn } from '../../kv';
 import { HIGHEST_LIMITS } from '../../limits';
+import { ScriptedProposer } from '../../test-support/scripted-proposer';
 import { SimReplicas, type SimMember } from '../../test-support/sim-replicas';
-import { ClientWrites, type ClientWritesOptions } from './client-writes';
+import { PendingProposals } from './pending-proposals';
 import { isAlwaysBounded } from './txn-size';
 
 const ACCEPTED = 'accepted';
@@ -73,14 +75,23 @@ t.test('a full store accepts exempt updates, even while a member is down (S59)',
 });
 
 t.test('an entry has an exemption only under the alarm (S59)', async (t) => {
-  const bodies: CommandBody[] = [];
-  const writes = new ClientWrites({
-    state: { current: { alarms: () => [], members: () => ({ members: new Map() }) } },
-    proposals: { submit: (body: CommandBody) => Promise.resolve(bodies.push(body)) },
-  } as unknown as ClientWritesOptions);
-  await writes.submitPut(puts(1), { quotaExemption: 'deletion' }, false);
-  const marks = bodies.map((body) => Object.keys(body).slice(2));
-  t.strictSame(marks, [[]]);
+  const proposer = new ScriptedProposer();
+  const proposals = new PendingProposals({
+    proposer,
+    clock: new ManualClock(),
+    memberId: '0000000000000001',
+    incarnation: 1,
+    deadlineMs: 1_000,
+    state: { current: { alarms: () => [], members: () => ({ members: new Map() }) } } as never,
+    checked: (read) => read,
+  });
+  const written = proposals.writePut(puts(1), { quotaExemption: 'deletion' }, false);
+  t.strictSame(
+    proposer.proposed.map(({ command }) => command.kind === 'txn' && !command.isQuotaExempt),
+    [true],
+  );
+  proposals.stop();
+  await t.rejects(written);
 });
 
 t.test('each member has its own limits, but all apply the same (S25)', async (t) => {

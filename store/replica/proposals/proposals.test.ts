@@ -53,6 +53,8 @@ function proposals(seed: string) {
     memberId,
     incarnation: 1,
     deadlineMs: 6_000,
+    state: undefined as never,
+    checked: (read) => read,
   });
   return { simulator, proposer, pending };
 }

@@ -44,15 +44,11 @@ async function serve(t: Test) {
   ];
   for (const change of changes) await kv.changeAuth(change);
   const overtaking: AuthChange[] = [];
-  const as = kv.as.bind(kv);
-  kv.as = (caller): ServedStore => {
-    const store = as(caller);
-    const txn = store.txn.bind(store);
-    store.txn = async (...given) => {
-      for (const change of overtaking.splice(0)) await kv.changeAuth(change);
-      return txn(...given);
-    };
-    return store;
+  const txn = kv.txn.bind(kv);
+  kv.txn = async (...given: Parameters<ServedStore['txn']>) => {
+    if (given[1]?.caller === undefined) return txn(...given);
+    for (const change of overtaking.splice(0)) await kv.changeAuth(change);
+    return txn(...given);
   };
   const health = { hasLeader: () => true, onChange: () => () => undefined };
   const server = new KvServer({

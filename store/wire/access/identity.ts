@@ -1,7 +1,6 @@
 /** Who a client is. Each protocol finds that out in its own way, and `UserStore` does the rest. */
 import type { CertifiedNames } from '../../../base/tls';
-import { ANONYMOUS, type AuthTable, type Caller } from '../../auth';
-import type { ServedStore } from '../server/watch-source';
+import { ANONYMOUS, authRefused, type AuthTable, type Caller } from '../../auth';
 
 interface NamedCaller extends Caller {
   /** The caller's JWT predates a change of users or roles. As in etcd, it then opens no key. */
@@ -13,14 +12,20 @@ export type Identified = NamedCaller | 'trusted' | 'invalidAuthToken' | 'authFai
 
 /** The credentials of one call or connection. */
 export interface Identity {
-  /** The store for anonymous commands, while authentication is disabled. */
-  readonly unnamed: ServedStore;
   /** Identifies the caller by the current table. Credentials that were valid may no longer be. */
   identify(auth: AuthTable): Identified;
   /** Whether the credentials have a fixed end, and it has passed. */
   hasExpired?(): boolean;
   /** Does the slow work, if any, after which `identify` may accept the caller. */
   verify?(): Promise<void> | undefined;
+}
+
+/** Whom a command names (S51); undefined for a trusted client. Throws for rejected credentials. */
+export function callerOf(identity: Identity, auth: AuthTable): Caller | undefined {
+  const caller = auth.isEnabled ? identity.identify(auth) : ANONYMOUS;
+  if (caller === 'trusted') return undefined;
+  if (typeof caller === 'string') throw authRefused(caller, 'the store requires a login');
+  return { user: caller.user, authRevision: caller.authRevision };
 }
 
 /** What a verified client certificate stands for: a user, full access, or nothing. */

@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { fromUtf8, prefixRangeEnd, utf8 } from '../../../base/encoding/bytes';
 import { delay } from '../../../base/ports/clock';
-import { ANONYMOUS, type AuthChange } from '../../auth';
+import type { AuthChange } from '../../auth';
 import { SimReplicas } from '../../test-support/sim-replicas';
 import { UserStore } from './user-store';
 
@@ -36,7 +36,6 @@ async function setUp(t: Test) {
   }
   const { leaseId } = await run(root.grantLease(600));
   const eve = new UserStore(local, {
-    unnamed: local.as(ANONYMOUS),
     identify: ({ revision }) => ({ user: 'eve', authRevision: revision }),
   });
   const attach = async (keys: readonly string[], store: Pick<UserStore, 'txn'> = root) => {

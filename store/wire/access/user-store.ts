@@ -6,7 +6,8 @@
  * A lagging member may not know a user or permission yet, so it catches up before it rejects.
  */
 import type { Alarm } from '../../alarm';
-import { authRefused, type AuthChange, type AuthRefusal, type AuthTable } from '../../auth';
+import { ANONYMOUS, authRefused } from '../../auth';
+import type { AuthChange, AuthRefusal, AuthTable } from '../../auth';
 import { mayTxn, optimisticDeleteTxn, optimisticPutTxn } from '../../command';
 import { isStoreError, type StoreError } from '../../errors';
 import type {
@@ -39,13 +40,14 @@ import type {
   ServedStore,
   TxnAttempt,
 } from '../server/watch-source';
-import type { Identity } from './identity';
+import { callerOf, type Identity } from './identity';
 import { lastingReader, type LastingCheck } from './lasting-reader';
 import { anyCaller, anyUser, reading, refusalOf, rootAlone, type Need } from './needs';
 import { UserLeases } from './user-leases';
 import type { Traced } from '../../load/request-trace';
 
-type Give<T> = (store: ServedStore) => Promise<T>;
+/** Proposes a command with an attempt that names its caller. */
+type Give<T> = (attempt: WriteAttempt) => Promise<T>;
 
 /** The store's operations, each authorized for one caller. */
 export class UserStore {
@@ -123,10 +125,10 @@ export class UserStore {
   optimisticPut(...put: Parameters<ServedStore['optimisticPut']>): Promise<OptimisticResult> {
     const [key, value, expected, given = {}] = put;
     const need: Need = (rights) => mayTxn(rights, optimisticPutTxn(key, value, expected));
-    const give = (store: ServedStore): Promise<OptimisticResult> => {
-      const isDenied = given.quotaExemption && this.#refusedTo(rootAlone);
-      const options = isDenied ? { ...given, quotaExemption: undefined } : given;
-      return store.optimisticPut(key, value, expected, options);
+    const give = (named: typeof given): Promise<OptimisticResult> => {
+      const isDenied = named.quotaExemption && this.#refusedTo(rootAlone);
+      const options = isDenied ? { ...named, quotaExemption: undefined } : named;
+      return this.#store.optimisticPut(key, value, expected, options);
     };
     return this.#command(need, give, given);
   }
@@ -137,17 +139,21 @@ export class UserStore {
     attempt?: WriteAttempt,
   ): Promise<OptimisticResult> {
     const need: Need = (rights) => mayTxn(rights, optimisticDeleteTxn(key, expected));
-    return this.#command(need, (store) => store.optimisticDelete(key, expected, attempt), attempt);
+    return this.#command(
+      need,
+      (named) => this.#store.optimisticDelete(key, expected, named),
+      attempt,
+    );
   }
 
   txn(txn: Txn, attempt?: TxnAttempt): Promise<TxnResult> {
     const need: Need = (rights) => mayTxn(rights, txn);
     if (isReadOnly(txn)) return this.#read(need, () => this.#store.txn(txn, attempt));
-    return this.#command(need, (store) => store.txn(txn, attempt), attempt);
+    return this.#command(need, (named) => this.#store.txn(txn, named), attempt);
   }
 
   compact(revision: Revision, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }> {
-    return this.#command(rootAlone, (store) => store.compact(revision, attempt), attempt);
+    return this.#command(rootAlone, (named) => this.#store.compact(revision, named), attempt);
   }
 
   /** Opens a session for any user. It is proposed without one: apply would admit only root. */
@@ -157,7 +163,7 @@ export class UserStore {
   }
 
   grantLease(ttlSeconds: number, options?: LeasedAttempt): Promise<LeaseGrant> {
-    return this.#command(anyUser, (store) => store.grantLease(ttlSeconds, options), options);
+    return this.#command(anyUser, (named) => this.#store.grantLease(ttlSeconds, named), options);
   }
 
   /** Authorized before proposing too, because renewals wait even for a revoke that will fail. */
@@ -166,7 +172,7 @@ export class UserStore {
     attempt?: WriteAttempt,
   ): Promise<{ readonly revision: Revision }> {
     if (this.#store.auth().isEnabled) await this.#leases().authorize('writable', [leaseId]);
-    return this.#command(anyUser, (store) => store.revokeLease(leaseId, attempt), attempt);
+    return this.#command(anyUser, (named) => this.#store.revokeLease(leaseId, named), attempt);
   }
 
   /** The lease calls that fail on a follower, instead of being forwarded. */
@@ -191,7 +197,7 @@ export class UserStore {
   }
 
   async setAlarm(alarm: Alarm, isRaised: boolean): Promise<void> {
-    await this.#command(rootAlone, (store) => store.setAlarm(alarm, isRaised));
+    await this.#command(rootAlone, (named) => this.#store.setAlarm(alarm, isRaised, named));
   }
 
   async transferLeadership(targetId: string | undefined): Promise<TransferResult> {
@@ -211,7 +217,7 @@ export class UserStore {
   }
 
   changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }> {
-    return this.#command(rootAlone, (store) => store.changeAuth(change));
+    return this.#command(rootAlone, (named) => this.#store.changeAuth(change, named));
   }
 
   /** Reads the auth table linearizably, for callers that `need` admits; by default only root. */
@@ -330,7 +336,7 @@ export class UserStore {
 
   /** Not `async`, which would add a promise to every write, although most stores have no users. */
   #command<T>(need: Need, give: Give<T>, attempt?: WriteAttempt): Promise<T> {
-    if (!this.#store.auth().isEnabled) return give(this.#identity.unnamed);
+    if (!this.#store.auth().isEnabled) return give({ ...attempt, caller: ANONYMOUS });
     return this.#commandOfUser(need, give, attempt);
   }
 
@@ -346,7 +352,7 @@ export class UserStore {
       // Nothing is awaited between the last check and naming the caller.
       while (this.#refusedTo(need) !== undefined) await this.#catchUp(need);
       try {
-        return await give(this.#named());
+        return await give({ ...attempt, caller: callerOf(this.#identity, this.#store.auth()) });
       } catch (error) {
         const isOld = isStoreError(error) && error.details['reason'] === 'authRevisionOld';
         if (!isOld || attempt?.writeId !== undefined) throw error;
@@ -382,15 +388,5 @@ export class UserStore {
   #userName(): string {
     const caller = this.#identity.identify(this.#store.auth());
     return typeof caller === 'string' ? '' : caller.user;
-  }
-
-  /** The store that proposes commands as the caller. */
-  #named(): ServedStore {
-    const auth = this.#store.auth();
-    if (!auth.isEnabled) return this.#identity.unnamed;
-    const caller = this.#identity.identify(auth);
-    if (caller === 'trusted') return this.#store;
-    if (typeof caller === 'string') throw this.#error(caller);
-    return this.#store.as({ user: caller.user, authRevision: caller.authRevision });
   }
 }

@@ -10,7 +10,7 @@ import type { ServedStore } from './watch-source';
 
 t.test('a new member hides the log IDs until it can know whether there are users', (t) => {
   const store = { auth: () => EMPTY_AUTH_TABLE } as ServedStore;
-  const authentication = { credentials: realCredentials(), unnamed: store } as Authentication;
+  const authentication = { credentials: realCredentials() } as Authentication;
   const access = new ConnectionAccess(store, ANY_ORIGIN, authentication);
   const shown = (...own: readonly object[]) => {
     const members = [{ memberId: 'founder', logId: 'aa' }, ...own];
@@ -33,7 +33,7 @@ t.test('a member that has missed `auth enable` gives no log ID away', async (t) 
   const shown = [];
   for (const isBehind of [true, false]) {
     const members = { isBehindAuthentication: () => isBehind };
-    const authentication = { credentials: realCredentials(), unnamed: store, members };
+    const authentication = { credentials: realCredentials(), members };
     const access = new ConnectionAccess(store, ANY_ORIGIN, authentication as Authentication);
     shown.push(access.shownMembers(list as unknown as MemberList).members[0]?.logId);
     const body = { kind: 'openSnapshot', serializable: true } as Extract<

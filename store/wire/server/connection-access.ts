@@ -42,7 +42,6 @@ const HIDDEN_LOG_ID = 'ffffffffffffffff';
 export interface Authentication {
   readonly credentials: Credentials;
   readonly passwords: Passwords;
-  readonly unnamed: ServedStore;
   readonly members: KnownMembers | undefined;
 }
 
@@ -78,7 +77,6 @@ export class ConnectionAccess {
     this.#user =
       authentication &&
       new UserStore(store, {
-        unnamed: authentication.unnamed,
         identify: (auth): Identified =>
           this.#login?.identify(auth) ?? byCertificate(this.#holder, auth),
         verify: async () => {

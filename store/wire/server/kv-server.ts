@@ -3,7 +3,6 @@ import type { Credentials } from '../../../base/ports/credentials';
 import type { Link, LinkHandler } from '../../../base/ports/network';
 import type { Logger } from '../../../base/ports/logger';
 import { RELEASE_NUMBER } from '../../../base/releases';
-import { ANONYMOUS } from '../../auth';
 import { ClientMemory } from '../../client-memory';
 import type { LogMarks } from '../../founding';
 import type { LoadMonitor } from '../../load/load-monitor';
@@ -72,12 +71,11 @@ export class KvServer {
   constructor(options: KvServerOptions) {
     this.#options = options;
     this.#memory = options.memory ?? new ClientMemory();
-    const { store, credentials, members } = options;
+    const { credentials, members } = options;
     this.#authentication = credentials && {
       credentials,
       members,
       passwords: new Passwords(credentials),
-      unnamed: store.as(ANONYMOUS),
     };
     const tell = (): void => {
       const health = { kind: 'health', ...this.#health() } as const;

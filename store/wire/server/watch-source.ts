@@ -5,7 +5,7 @@
  * accepted (S33). `feed/watch-feed.ts` implements the watches.
  */
 import type { Alarm } from '../../alarm';
-import type { AuthChange, AuthTable, Caller, KeySet } from '../../auth';
+import type { AuthChange, AuthTable, KeySet } from '../../auth';
 import type { StoreError } from '../../errors';
 import type {
   CountResult,
@@ -156,16 +156,11 @@ export interface ServedStore
   /** The oldest revision since which a user's roles are known to have covered a range (S71). */
   readableSince(user: string, range: KeyRange): number;
   /** Raises or clears an alarm by hand. A member raises its own again if the cause persists. */
-  setAlarm(alarm: Alarm, isRaised: boolean): Promise<void>;
+  setAlarm(alarm: Alarm, isRaised: boolean, attempt?: WriteAttempt): Promise<void>;
   /** The members, and changes of them. */
   readonly membership: Membership;
   readonly turns: MemberTurns;
   /** Users and roles, as this member knows them. */
   auth(): AuthTable;
-  changeAuth(change: AuthChange): Promise<{ readonly revision: Revision }>;
-  /**
-   * A view of the store whose commands are authorized for `caller` (S51). Reads and watches are not
-   * checked.
-   */
-  as(caller: Caller): ServedStore;
+  changeAuth(change: AuthChange, attempt?: WriteAttempt): Promise<{ readonly revision: Revision }>;
 }
