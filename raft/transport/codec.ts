@@ -3,7 +3,7 @@
  * are limited, and anything malformed throws a `RangeError`, which closes the link (R93).
  */
 import { assert } from '../../base/assert';
-import { bytePool } from '../../base/encoding/byte-pool';
+import { bytePool, LOG_SLAB_BYTES } from '../../base/encoding/byte-pool';
 import { utf8, viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { writeHexId } from '../../base/encoding/hex-id';
@@ -80,7 +80,7 @@ const BATCH_DECODING: DecodeOptions = {
   childrenMax: Math.max(RAFT_LIMITS.messagesPerFrameMax, RAFT_LIMITS.entriesPerMessageMax),
 };
 
-const framePool = bytePool();
+const framePool = bytePool(LOG_SLAB_BYTES);
 
 export function encodeHello(hello: Hello): Uint8Array {
   const address = utf8(hello.address);

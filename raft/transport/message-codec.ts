@@ -1,12 +1,12 @@
 /** Maps Raft's messages to those of `raft.proto`. Most kinds have the same shape in both. */
-import { bytePool } from '../../base/encoding/byte-pool';
+import { bytePool, LOG_SLAB_BYTES } from '../../base/encoding/byte-pool';
 import type { Given } from '../../base/protobuf';
 import type { AppendResult, Entry, Index, MemberId, Message } from '../core';
 import type { Proposal, SnapshotMeta } from '../core';
 import { RAFT_LIMITS } from '../limits';
 import type * as proto from './generated/raft';
 
-const entryPool = bytePool();
+const entryPool = bytePool(LOG_SLAB_BYTES);
 
 /** The sender and the receiver are left to the batch. */
 export function messageToProto(message: Message): Given<proto.Message> {

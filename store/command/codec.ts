@@ -2,7 +2,7 @@
  * Commands as bytes of the log (`store.proto`). An unknown field is an error: a member that skipped
  * it would diverge. Keys and values of a decoded command are views on the input.
  */
-import { bytePool } from '../../base/encoding/byte-pool';
+import { bytePool, LOG_SLAB_BYTES } from '../../base/encoding/byte-pool';
 import { hexIdFromBytes, hexIdToBytes } from '../../base/encoding/hex-id';
 import type { Given } from '../../base/protobuf';
 import { authChangeFromProto, authChangeToProto } from './auth-codec';
@@ -16,7 +16,7 @@ type Additions = { -readonly [Name in keyof CommandOrigin]: CommandOrigin[Name] 
   isQuotaExempt?: true;
 };
 
-const entryPool = bytePool();
+const entryPool = bytePool(LOG_SLAB_BYTES);
 const rejectsUnknownFields = (): boolean => true;
 
 /** The bytes of a command, which the caller owns. */
