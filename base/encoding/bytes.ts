@@ -43,6 +43,14 @@ export function copyBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
+/**
+ * The bytes from `start` on, never as a `Buffer`. V8 takes that for another type, and discards
+ * the code that it has compiled for one of the two when it meets the other.
+ */
+export function plainBytes(bytes: Uint8Array, start = 0): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset + start, bytes.length - start);
+}
+
 /** A `DataView` on the same memory. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

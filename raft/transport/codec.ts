@@ -4,7 +4,7 @@
  */
 import { assert } from '../../base/assert';
 import { bytePool, LOG_SLAB_BYTES } from '../../base/encoding/byte-pool';
-import { utf8, viewOf } from '../../base/encoding/bytes';
+import { plainBytes, utf8, viewOf } from '../../base/encoding/bytes';
 import { crc32 } from '../../base/encoding/crc32';
 import { writeHexId } from '../../base/encoding/hex-id';
 import type { DecodeOptions } from '../../base/protobuf';
@@ -190,7 +190,7 @@ export function openFrame(frame: Uint8Array): Uint8Array {
   if (frame.length < CRC_BYTES || frame[0] !== CRC_TAG) {
     throw new RangeError('Raft frame does not start with a checksum');
   }
-  const content = frame.subarray(CRC_BYTES);
+  const content = plainBytes(frame, CRC_BYTES);
   if (viewOf(frame).getUint32(1, true) !== crc32(content)) {
     throw new RangeError('Raft frame has a checksum mismatch');
   }

@@ -2,7 +2,7 @@
  * gRPC message framing, shared by server and client. Each message has a five-byte prefix: a
  * compression flag and its length. Message boundaries are independent of HTTP/2 frames.
  */
-import { concatBytes, EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { concatBytes, EMPTY_BYTES, plainBytes } from '../../../base/encoding/bytes';
 import { encodePieces, type Given, type MessageType } from '../proto';
 import { GrpcError } from './status';
 
@@ -61,7 +61,7 @@ export class MessageReader {
    */
   push(piece: Uint8Array): readonly Uint8Array[] {
     const messages: Uint8Array[] = [];
-    for (let rest = piece; rest.length > 0;) {
+    for (let rest = plainBytes(piece); rest.length > 0;) {
       const isNew = this.#filled === 0;
       const wanted = isNew ? this.#lengthOf(rest) : this.#lengthOf(this.#partial, this.#filled);
       const taken = Math.min(rest.length, wanted - this.#filled);
