@@ -264,7 +264,8 @@ function storeOf(count: number, bytes = 0): ReplicatedStore {
         },
       },
     },
-    proposals: { submit: () => Promise.resolve(result) },
+    proposals: { write: () => Promise.resolve(result) },
+    checked: (read: unknown) => read,
   };
   return new ReplicatedStore(options as unknown as ReplicatedStoreOptions);
 }
