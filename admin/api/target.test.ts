@@ -37,6 +37,20 @@ t.test('a target comes from a data directory, a kubeconfig and a context', (t) =
   t.end();
 });
 
+t.test('the peers of a target are the contexts with its user and its CA', (t) => {
+  const sameCa = kubeconfig.replace(
+    'certificate-authority: ca.crt',
+    'certificate-authority-data: Q0E=',
+  );
+  const otherUser = sameCa.replace('cluster: one, user: admin', 'cluster: one, user: plugin');
+  const dataDir = t.testdir({ kubeconfig, sameCa, otherUser, 'ca.crt': 'from file' });
+  const peers = (file: string) =>
+    findControlTarget({ dataDir, kubeconfig: join(dataDir, file) }).peerUrls;
+  t.same(peers('sameCa'), ['https://127.0.0.1:1', 'https://127.0.0.1:2']);
+  t.same([peers('kubeconfig'), peers('otherUser')], [[], []]);
+  t.end();
+});
+
 const withUser = (user: string, cluster = '') => `current-context: c
 contexts: [{ name: c, context: { cluster: c, user: u } }]
 clusters:
