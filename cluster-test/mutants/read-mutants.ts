@@ -50,30 +50,6 @@ export const READ_MUTANTS: readonly Mutant[] = [
     killers: [test('raft/node/reads')],
   },
   {
-    name: 'a response that waited for the disk calls a woken follower passive',
-    rule: 'R16',
-    patches: [
-      {
-        file: 'raft/node/append-pipeline.ts',
-        old: `outgoing.push(this.#asOfNow(message));`,
-        new: `outgoing.push(this.#asOfNow(message) && message);`,
-      },
-    ],
-    killers: [test('store/replica/commit-path')],
-  },
-  {
-    name: 'a local read does not wait for a passive follower to catch up',
-    rule: 'R16',
-    patches: [
-      {
-        file: 'store/replica/attention.ts',
-        old: `if (appliedIndex >= lastIndex) return;`,
-        new: `if (appliedIndex <= lastIndex) return;`,
-      },
-    ],
-    killers: [test('store/replica/commit-path')],
-  },
-  {
     name: 'a get reads the state of before its confirmation',
     rule: 'R85',
     patches: [

@@ -109,7 +109,7 @@ export type AppendResult =
 export interface AppendEntriesResponse extends MessageHeader {
   readonly kind: 'appendEntriesResponse';
   readonly result: AppendResult;
-  /** Nothing on the sender waits for a commit, so it can learn of one later (R16). */
+  /** The sender has no clients, and can wait to learn of a commit (R16). */
   readonly isPassive?: boolean;
   /** Committed entries that the sender has yet to apply, if they are many (R112). */
   readonly unapplied?: number;

@@ -47,7 +47,7 @@ export interface RawNodeOptions {
   readonly isRemovedMember?: (id: MemberId) => boolean;
   /** Whether this member is a learner only until it has caught up. `maxLearners` omits it (R58). */
   readonly isMeantToVote?: (id: MemberId) => boolean;
-  /** Whether nothing on this member waits for commits now (R16). */
+  /** Whether this member has no clients now, and can wait to learn of commits (R16). */
   readonly isPassive?: () => boolean;
   /** @internal The driver can read the released entries after this index (R113). */
   readonly retainedIndex?: () => number;
@@ -227,7 +227,7 @@ export class RawNode {
   }
 
   /**
-   * Whether applying can wait (R16): this member follows a leader and is passive. A full
+   * Whether applying can wait (R16): this member follows a leader and has no clients. A full
    * backlog cannot wait, or the member would apply only that much on each tick.
    */
   get isPassive(): boolean {

@@ -81,7 +81,7 @@ export interface RaftState extends ElectionBackoff {
   readonly isRemovedMember: (id: MemberId) => boolean;
   /** Whether this member is a learner only until it has caught up. `maxLearners` omits it (R58). */
   readonly isMeantToVote: (id: MemberId) => boolean;
-  /** Whether nothing on this member waits for commits (R16). */
+  /** Whether this member has no clients (R16). */
   readonly isPassive: () => boolean;
   /** The driver can read the released entries after this index (R113). */
   readonly retainedIndex: () => number;

@@ -261,9 +261,6 @@ function handlePropose(state: RaftState, message: Propose): void {
     return;
   const isOpen = role === 'leader' && transfer === undefined;
   if (isOpen && hasRoomFor(state, bytesOf(message.proposals))) {
-    // The sender waits for the commit (R16).
-    const sender = state.tracker.progressOf(message.from);
-    if (sender !== undefined) sender.isPassive = false;
     appendProposals(state, admitForwarded(state, message.proposals));
   } else mark('forwarded proposal dropped');
 }

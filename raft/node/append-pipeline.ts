@@ -14,7 +14,7 @@ const COMMIT_DELAY_MS = 1_000;
 /** The core and WAL that an {@link AppendPipeline} connects. */
 export interface AppendPipelineOptions extends Pick<
   RaftNodeOptions,
-  'memberId' | 'wal' | 'stateMachine' | 'settings' | 'isPassive'
+  'memberId' | 'wal' | 'stateMachine' | 'settings'
 > {
   readonly core: RawNode;
   /** Sends messages whose writes are now durable. */
@@ -121,18 +121,9 @@ export class AppendPipeline {
     const outgoing: Message[] = [];
     for (const message of messages) {
       if (message.to === memberId) core.step(message);
-      else outgoing.push(this.#asOfNow(message));
+      else outgoing.push(message);
     }
     release(outgoing);
-  }
-
-  /**
-   * This member may have asked for the commits while a response waited for the disk. If that still
-   * called it passive, the leader would withhold them again (R16).
-   */
-  #asOfNow(message: Message): Message {
-    if (message.kind !== 'appendEntriesResponse' || message.isPassive !== true) return message;
-    return this.#options.isPassive?.() === true ? message : { ...message, isPassive: false };
   }
 }
 

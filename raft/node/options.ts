@@ -36,8 +36,8 @@ export interface RaftNodeOptions {
   /** Whether this member is a learner only until it has caught up. `maxLearners` omits it (R58). */
   readonly isMeantToVote?: (id: MemberId) => boolean;
   /**
-   * Whether nothing on this member waits for commits now. Such a follower learns of them later and
-   * applies them in batches, which saves CPU (R16). `readIndex` fetches them. Default: never.
+   * Whether this member has no clients now. Such a follower learns of commits later and applies
+   * them in batches, which saves CPU (R16). Default: never.
    */
   readonly isPassive?: () => boolean;
   /** Called with a peer's log id when first seen or changed, for the members table (R66). */

@@ -58,6 +58,11 @@ export class EtcdFace implements WebHandler {
     this.#options = options;
   }
 
+  /** Whether a client has ever connected. */
+  get isUsed(): boolean {
+    return this.#server !== undefined;
+  }
+
   onHttp2(socket: Socket): void {
     this.#held.accept(socket);
   }
@@ -141,7 +146,6 @@ export class EtcdFace implements WebHandler {
     const downloads = new Downloads(options);
     return {
       store: replica.kv,
-      attend: () => replica.kv.attend(),
       clusterId,
       memberId,
       health: replica.health,

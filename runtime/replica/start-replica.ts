@@ -181,7 +181,7 @@ async function assemble(
     clientUrls,
     peerUrlsOf,
     tapsOf,
-    mayBePassive: true,
+    hasDirectClients: () => etcd.isUsed,
     onWrite: metrics.onWrite,
     waitsForSpace: true,
   }).catch(explainListenFailure);

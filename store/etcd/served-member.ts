@@ -45,8 +45,6 @@ export interface JwtOptions {
 /** The replica, as it is assembled by its owner. */
 export interface ServedMember {
   readonly store: ServedStore;
-  /** Brings a passive follower up to date (R16). Wait for the promise, if there is one. */
-  readonly attend?: (() => Promise<void> | undefined) | undefined;
   readonly clusterId: string;
   readonly memberId: string;
   readonly health: LeaderHealth;

@@ -30,7 +30,7 @@ function shown(response: Given<WatchResponse>): string {
     : `${watch} progress ${header?.revision}`;
 }
 
-async function openStream(t: Test, attend?: ServedMember['attend']) {
+async function openStream(t: Test) {
   const clock = new ManualClock();
   const random = new SeededRandom('progress');
   const local = await openLocalStore({ engine: new MemoryEngine(), clock, random, ...SERVED });
@@ -46,16 +46,13 @@ async function openStream(t: Test, attend?: ServedMember['attend']) {
     end: () => void seen.push('end'),
   };
   const health = { hasLeader: () => true, onChange: () => () => undefined };
-  const member = { store: kv, ...SERVED, health, term: () => 1, attend } as unknown as ServedMember;
+  const member = { store: kv, ...SERVED, health, term: () => 1 } as unknown as ServedMember;
   const user = {
     verify: () => undefined,
     mayRead: () => true,
     lastingReader: () => () => (rights.mayRead ? undefined : 'permissionDenied'),
   };
-  const [service] = watchCalls(member, {
-    untappedStoreOf: () => user,
-    tapOf: () => undefined,
-  } as unknown as Access);
+  const [service] = watchCalls(member, { storeOf: () => user } as unknown as Access);
   const receiver = service!.open(call as unknown as Call<object>);
   const { request } = Watch.watch;
   /** Resolves once the store, which does no I/O, has done all that it can. */
@@ -166,18 +163,3 @@ t.test('periodic progress skips only the watch from a future revision (S36)', as
   stream.clock.advance(11 * 60_000);
   t.strictSame(stream.taken(), ['0 created', '1 created', '0 progress 1']);
 });
-
-t.test(
-  'a watch from now begins after what a passive follower has yet to apply (R16)',
-  async (t) => {
-    const caughtUp: PromiseWithResolvers<void> = Promise.withResolvers();
-    const waits = [caughtUp.promise];
-    const { watch, put, taken } = await openStream(t, () => waits.shift());
-    const created = watch('k', 0);
-    await put('k');
-    caughtUp.resolve();
-    await created;
-    await put('k');
-    t.same(taken(), ['0 created', '0 events 3']);
-  },
-);

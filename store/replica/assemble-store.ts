@@ -76,8 +76,6 @@ export interface AssemblyOptions {
   readonly provisional?: number | undefined;
   /** Keeps the log after an index until it is cancelled; absent without a log. */
   readonly holdLog?: (index: number) => Cancel;
-  /** See `Attention.attend`; absent without peers. */
-  readonly attend?: () => Promise<void> | undefined;
   /** Whether a frame is crossing a slow link (N8); absent without peers. */
   readonly isInTransit?: () => boolean;
   /** A summary of the log; absent without one. */
@@ -115,9 +113,6 @@ export interface AssembledStore {
   readonly scheduler: MaintenanceScheduler;
   /** Whether a watch needs the previous value of a key that is changed. */
   wantsPrevious(key: Uint8Array): boolean;
-  hasWatches(): boolean;
-  /** Whether a write or a linearizable read is pending. */
-  hasRequests(): boolean;
   /** Replicates a command that this member itself issues. */
   submit(body: CommandBody): Promise<CommandResult>;
   /** Messages to this member were dropped. */
@@ -213,8 +208,7 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
   let isApplying = false;
   // A follower knows of other members' clients only by their entries.
   const hasEntries = (): boolean => isApplying || clock.monotonicMs() - applyingSinceMs < BUSY_MS;
-  const hasRequests = (): boolean => proposals.size > 0 || reads.isWaiting;
-  const isBusy = (): boolean => hasRequests() || hasEntries();
+  const isBusy = (): boolean => proposals.size > 0 || reads.isWaiting || hasEntries();
   const budget = new WorkBudget(clock, tuning.budget, isBusy);
   const readings = new SnapshotReadings({
     clock,
@@ -241,7 +235,6 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     random: random.fork('leases'),
     leaseTtlSecondsMin: Math.ceil((1.5 * electionTimeoutMs) / 1_000),
     checked,
-    attend: options.attend,
     hasUnsettledLog: options.hasUnsettledLog,
     askLeader: (ask) => options.askLeader(ask),
     status: () => options.status(),
@@ -327,8 +320,6 @@ export function assembleStore(options: AssemblyOptions): AssembledStore {
     restart,
     scheduler,
     wantsPrevious: (key) => feed.wantsPrevious(key),
-    hasWatches: () => feed.size > 0,
-    hasRequests,
     submit: (body) => proposals.submit(body),
     messagesLost: (id) => proposals.messagesLost(id),
     load: () => ({

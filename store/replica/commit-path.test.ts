@@ -1,4 +1,4 @@
-/** Write path optimizations: batching on passive followers, and leader affinity. */
+/** Write path optimizations: batching on followers without clients, and leader affinity. */
 import t from 'tap';
 import { RAFT_UP } from '../../raft';
 import { utf8 } from '../../base/encoding/bytes';
@@ -8,7 +8,7 @@ import type { KvClient } from '../wire';
 
 async function start(raft = RAFT_UP) {
   const cluster = new SimReplicas('commit path', 3, { raft });
-  cluster.mayBePassive = true;
+  cluster.hasDirectClients = false;
   await cluster.startAll();
   const leader = await cluster.leader();
   const { simulator } = cluster;
@@ -66,79 +66,6 @@ t.test('a follower applies in batches until it has a client (R16)', async (t) =>
     await simulator.runFor(5);
     t.equal(applied(), revision);
   }
-});
-
-/** The follower is passive, and lacks the commit of the last write. */
-async function behind(raft = RAFT_UP) {
-  const world = await start(raft);
-  const { cluster, simulator, leader, follower, put } = world;
-  const writer = cluster.client([leader.address]).kv;
-  const { kv } = follower.replica!;
-  await put(writer);
-  await simulator.runFor(2_000);
-  const revision = await put(writer);
-  await simulator.runFor(5);
-  if (kv.localRevision() >= revision) throw new Error('the follower is not passive');
-  /** Runs a request of the follower, and gives its result and duration. */
-  const timed = async <T>(request: Promise<T>) => {
-    const startMs = simulator.nowMs;
-    return { ...(await simulator.runUntilSettled(request)), ms: simulator.nowMs - startMs };
-  };
-  const isCurrent = async (): Promise<boolean> => {
-    const written = await put(writer);
-    await simulator.runFor(5);
-    return kv.localRevision() === written;
-  };
-  return { ...world, writer, kv, revision, timed, isCurrent };
-}
-
-const LOCAL = { serializable: true };
-
-t.test('a local read wakes a passive follower, for a second (R16)', async (t) => {
-  const { simulator, kv, revision, timed, isCurrent } = await behind();
-  const read = await timed(kv.get(utf8('k1'), LOCAL));
-  t.equal(read.revision, revision);
-  t.ok(read.ms < 10, `it waits for no timer: ${read.ms} ms`);
-  await simulator.runFor(900);
-  t.ok(await isCurrent());
-  await simulator.runFor(2_000);
-  t.notOk(await isCurrent());
-  t.equal((await timed(kv.status())).revision, revision + 2);
-});
-
-t.test('a passive follower serves a local read without its leader (R16)', async (t) => {
-  const { leader, kv, revision, timed } = await behind();
-  leader.process!.pause();
-  const read = await timed(kv.get(utf8('k1'), LOCAL));
-  t.equal(read.revision, revision - 1);
-  t.ok(read.ms < 60, `${read.ms} ms`);
-  t.equal((await timed(kv.get(utf8('k1'), LOCAL))).ms, 0, 'the next one does not wait');
-});
-
-t.test('a write through a passive follower waits for no timer (R16)', async (t) => {
-  const { kv, timed, isCurrent } = await behind();
-  const { ms } = await timed(kv.optimisticPut(utf8('own'), utf8('v'), 0 as Revision));
-  t.ok(ms < 15, `${ms} ms`);
-  t.notOk(await isCurrent(), 'and leaves it passive');
-});
-
-t.test('a watch gets a write at once, whenever it is opened during that (R16)', async (t) => {
-  const { simulator, writer, put, kv, isCurrent } = await behind();
-  const all = { start: utf8('k'), end: undefined };
-  for (let afterMs = 0; afterMs < 4; afterMs += 0.2) {
-    await simulator.runFor(2_000);
-    const written = writer.optimisticPut(utf8(`kw${afterMs}`), utf8('v'), 0 as Revision);
-    await simulator.runFor(afterMs);
-    const watch = kv.watch(all);
-    const { revision } = await simulator.runUntilSettled(written);
-    await simulator.runFor(5);
-    t.equal(kv.localRevision(), revision, `opened after ${afterMs} ms`);
-    watch.close();
-  }
-  kv.watch(all);
-  await put(writer);
-  await simulator.runFor(5_000);
-  t.ok(await isCurrent(), 'for as long as it is open');
 });
 
 t.test('a follower without clients keeps up although its backlog is small (R16)', async (t) => {

@@ -10,7 +10,6 @@ import { memoryBudget } from '../memory-budget';
 import { KvServer } from '../wire';
 import { Applier } from './applier';
 import { assembleStore, requestDeadlineMs, type AssembledStore } from './assemble-store';
-import { Attention } from './attention';
 import { Completeness } from './completeness';
 import { ProposerHealth } from './leader-health';
 import { LeaderLink } from './leader-link';
@@ -148,7 +147,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     isRemovedMember,
     isMeantToVote,
     onFirstContact: (id, logId, starts) => memberPeers.contact(id, logId, starts),
-    isPassive: (): boolean => attention.isPassive,
+    isPassive: (): boolean => server.connections === 0 && options.hasDirectClients?.() === false,
     settings,
     wal,
     transport,
@@ -180,15 +179,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     atLeader: () => assembled.store,
   });
 
-  const attention: Attention = new Attention({
-    clock,
-    status: () => node.status(),
-    // A native connection opens a watch without waiting, so its member must be current already.
-    isFollowed: () =>
-      options.mayBePassive !== true || server.connections > 0 || assembled.hasWatches(),
-    hasRequests: () => assembled.hasRequests(),
-    catchUp: () => assembled.store.currentRevision(),
-  });
   const load = new LoadMonitor(clock, logger, config.slowThresholds);
   const lastTerm = (): number => wal.log.termAt(wal.log.lastIndex()) ?? 0;
   const assembled: AssembledStore = assembleStore({
@@ -216,7 +206,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     logEnd: { index: wal.log.lastIndex(), term: lastTerm() },
     provisional,
     holdLog: (index) => node.holdLog(index),
-    attend: () => attention.attend(),
     isInTransit: node.isInTransit,
     history: () => encodeHistory(node.guard.own()),
     hasUnsettledLog: watchUnsettledLog(node, lastTerm),

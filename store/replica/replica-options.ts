@@ -137,10 +137,10 @@ export interface ReplicaOptions {
   /** Where the state lies; opened and closed by the replica. */
   readonly engines: EngineSet;
   /**
-   * Lets a follower apply entries later, in batches, while nothing waits for them (R16). A user of
-   * `Replica.kv` must then wait for `attend` before it opens a watch. Default: false.
+   * Whether `Replica.kv` is in use, as by the etcd API. A follower without any client applies
+   * entries later, in batches (R16). Default: always.
    */
-  readonly mayBePassive?: boolean;
+  readonly hasDirectClients?: () => boolean;
   /** Lets faults reach the native protocol's clients. */
   readonly tapsOf?: ((store: ServedStore) => Taps) | undefined;
   /** Only for a member without peers. */

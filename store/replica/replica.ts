@@ -38,7 +38,6 @@ import { createDeferredLog } from './recovery/deferred-log';
 import { openReplicaState } from './recovery/open-state';
 import { provisionalOf } from './recovery/provisional-revision';
 import type { ReplicaFigures } from './replica-figures';
-import type { ReplicatedStore } from './replicated-store';
 import type { ReplicaOptions } from './replica-options';
 import { soleLogOf } from './recovery/sole-log';
 import { isSoleVoter, type ReplicaState } from './replica-state';
@@ -51,7 +50,7 @@ const DRAIN_GRACE_MS = 100;
 /** A running replica. */
 export class Replica {
   /** This replica's store, called directly. */
-  readonly kv: ServedStore & Pick<ReplicatedStore, 'attend'>;
+  readonly kv: ServedStore;
   /** Unlike `kv.membership`, forwards changes to the leader. */
   readonly membership: Membership;
   /** Whether this member has a leader, as clients see it. */

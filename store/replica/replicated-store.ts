@@ -83,7 +83,6 @@ export interface ReplicatedStoreOptions {
   /** Runs a call on the leader, here or elsewhere, and retries it if the leader changes. */
   readonly askLeader: AskLeader;
   readonly hasUnsettledLog?: (() => boolean) | undefined;
-  readonly attend?: (() => Promise<void> | undefined) | undefined;
   readonly status: () => Promise<MemberStatus>;
   readonly transfer: (targetId: string | undefined) => Promise<TransferResult>;
   readonly membership: Membership;
@@ -244,7 +243,6 @@ export class ReplicatedStore implements ServedStore {
   }
 
   async status(): Promise<MemberStatus> {
-    await this.attend();
     const status = await this.#options.status();
     return {
       ...status,
@@ -256,13 +254,11 @@ export class ReplicatedStore implements ServedStore {
     return this.#options.transfer(targetId);
   }
 
-  async historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash> {
-    await this.attend();
+  historyHash(revision: Revision, signal?: AbortSignal): Promise<HistoryHash> {
     return this.#options.checked(this.#options.state.current.events.historyHash(revision, signal));
   }
 
-  async sizes(request: SizesRequest): Promise<SizesPage> {
-    await this.attend();
+  sizes(request: SizesRequest): Promise<SizesPage> {
     return this.#options.checked(this.#options.state.current.sizes(request));
   }
 
@@ -305,11 +301,6 @@ export class ReplicatedStore implements ServedStore {
     return { revision };
   }
 
-  /** Precedes a read of the local state, which may lag on a passive follower (R16). */
-  attend(): Promise<void> | undefined {
-    return this.#options.attend?.();
-  }
-
   localRevision(): Revision {
     return this.#options.feed.localRevision();
   }
@@ -319,14 +310,13 @@ export class ReplicatedStore implements ServedStore {
   }
 
   openWatch(...watch: Parameters<ServedStore['openWatch']>): WatchHandle {
-    void this.attend();
     return this.#options.feed.openWatch(...watch);
   }
 
   async openSnapshot({ serializable, withSessions }: SnapshotRequest): Promise<SnapshotReading> {
     // The state never goes back: what is there after the confirmation includes what it covers.
-    await (serializable ? this.attend() : this.currentRevision());
-    if (serializable && withSessions !== true && this.#options.hasUnsettledLog?.() === true) {
+    if (!serializable) await this.currentRevision();
+    else if (withSessions !== true && this.#options.hasUnsettledLog?.() === true) {
       const why = 'it has no leader, and its WAL may have acknowledged writes that its state lacks';
       throw storeError('RAFT_NO_LEADER', `The member sends no backup: ${why}`);
     }
@@ -342,8 +332,6 @@ export class ReplicatedStore implements ServedStore {
     read: (state: ServedState['current']) => Promise<T>,
   ): Promise<T> {
     const { state, restart, reads } = this.#options;
-    const catchingUp = serializable === true ? this.attend() : undefined;
-    if (catchingUp !== undefined) await catchingUp;
     if (serializable === true && restart.isBehind) await abortable(restart.caughtUp(), signal);
     if (serializable !== true && hasAlarm(state.current.alarms(), 'corrupt'))
       throw disagreement('read');

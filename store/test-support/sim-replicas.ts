@@ -47,7 +47,7 @@ export class SimReplicas {
   /** Unexpected failures of replicas. */
   readonly failures: unknown[] = [];
   /** False if the test uses wire clients only. */
-  mayBePassive = false;
+  hasDirectClients = true;
   /** True if the test damages a state. Otherwise a start that needs a rebuild fails (S3). */
   mayRebuild = false;
   /** Without them, every client is trusted. */
@@ -118,7 +118,7 @@ export class SimReplicas {
       leaseJournal: member.leaseJournal,
       ...(this.credentials && { credentials: this.credentials }),
       faults: (step) => member.faults?.(step),
-      mayBePassive: this.mayBePassive,
+      hasDirectClients: () => this.hasDirectClients,
       logger: {
         ...rebuilds,
         warn: (message, fields) => {

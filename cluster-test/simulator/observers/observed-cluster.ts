@@ -161,7 +161,7 @@ export class ObservedCluster implements TapSink {
       if (process.isAlive) this.#failed(member, error);
     };
     return Replica.open({
-      mayBePassive: true,
+      hasDirectClients: () => false,
       config: {
         clusterId: CLUSTER_ID,
         memberId: member.memberId,

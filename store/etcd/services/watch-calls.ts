@@ -77,9 +77,6 @@ class WatchStream implements Receiver<WatchRequest> {
 
   /** Creates the watch at once if it is permitted. Otherwise catches up and checks again. */
   #admit(request: Of<typeof WatchCreateRequest>): Promise<void> | undefined {
-    // Otherwise a watch from now would begin with writes that have already been acknowledged.
-    const catchingUp = this.#member.attend?.();
-    if (catchingUp) return catchingUp.then(() => (this.#isOver ? undefined : this.#admit(request)));
     const range = rangeOf(request);
     if (this.#store.mayRead(range)) return this.#start(request, range);
     return this.#store.requireReading(range).then(
