@@ -52,7 +52,10 @@ async function openStream(t: Test) {
     mayRead: () => true,
     lastingReader: () => () => (rights.mayRead ? undefined : 'permissionDenied'),
   };
-  const [service] = watchCalls(member, { storeOf: () => user } as unknown as Access);
+  const [service] = watchCalls(member, {
+    untappedStoreOf: () => user,
+    tapOf: () => undefined,
+  } as unknown as Access);
   const receiver = service!.open(call as unknown as Call<object>);
   const { request } = Watch.watch;
   /** Resolves once the store, which does no I/O, has done all that it can. */

@@ -83,13 +83,17 @@ export class LegacySnapshotCheck {
 
   /** Checks the records that this piece completes. Pieces may be split anywhere. */
   look(piece: Uint8Array, onRecord?: (entry: EngineEntry, change?: StoredChange) => void): void {
+    // What the consumer throws says nothing about the snapshot.
+    const consumer = { isRunning: false };
     try {
       this.#parser.take(piece, ({ key, value }) => {
         const change = this.#add({ key, value });
+        consumer.isRunning = true;
         onRecord?.({ key, value }, change);
+        consumer.isRunning = false;
       });
     } catch (error) {
-      throw asSnapshotDamage(error);
+      throw consumer.isRunning ? error : asSnapshotDamage(error);
     }
     if (this.#parser.counts !== undefined) this.#checkCounts(this.#parser.counts);
   }

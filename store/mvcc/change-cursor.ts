@@ -36,7 +36,7 @@ const lentPut: Mutable<StoredPut> = {
 };
 
 /**
- * The record that was read last. Whoever is handed a cursor must be done with it, and with `bytes`,
+ * The record that was read last. A callback that gets a cursor must be done with it, and `bytes`,
  * when the call returns. Only {@link pair} and {@link change} give something to keep.
  */
 export class ChangeCursor {

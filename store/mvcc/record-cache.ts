@@ -38,6 +38,9 @@ const BYTES_PER_BUCKET = 256;
 /** Serving a record takes as long as this many more of its bytes. */
 const RECORD_WORK_BYTES = 256;
 
+/** A slab of hot records frees nothing, so one add could otherwise move most of the cache. */
+const KEEPING_ROUNDS_MAX = 4;
+
 interface Slab {
   /** The address of its first byte. */
   readonly address: number;
@@ -166,11 +169,10 @@ export class RecordCache {
 
   #emptySlab(): Slab {
     if (this.#slabs.length < this.#slabsMax) return this.#newSlab();
-    // A record that outlives its slab needs another read to do so again, which ends this loop.
-    for (;;) {
+    for (let round = 0; ; round++) {
       const other = this.#read.length >= this.#written.length ? this.#read : this.#written;
       const slab = (this.#hot.length > 2 * other.length ? this.#hot : other).shift() as Slab;
-      this.#evict(slab);
+      this.#evict(slab, round < KEEPING_ROUNDS_MAX);
       if (slab.used === 0) return slab;
     }
   }
@@ -190,7 +192,7 @@ export class RecordCache {
   }
 
   /** Moves a slab's hot records to the hot queue, which takes the slab itself if it needs room. */
-  #evict(slab: Slab): void {
+  #evict(slab: Slab, keepsHot: boolean): void {
     mark('slab of the cache reused');
     const { bytes, words, numbers, used } = slab;
     slab.used = 0;
@@ -198,7 +200,7 @@ export class RecordCache {
       size = HEADER_BYTES + aligned(words[(at >> 2) + LENGTH] as number);
       if (numbers[at >> 3] === 0) continue;
       this.#unlink(slab.address + at);
-      if (words[(at >> 2) + READS_LEFT] !== 0) continue;
+      if (!keepsHot || words[(at >> 2) + READS_LEFT] !== 0) continue;
       mark('hot record kept');
       words[(at >> 2) + READS_LEFT] = 1;
       let target = this.#hot.at(-1);

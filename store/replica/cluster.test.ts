@@ -15,6 +15,7 @@ import type { KeyValue, KvWatch, Revision, TxnKv, WatchEvent } from '../kv';
 import type { TransferResult } from '../member-status';
 import { SimReplicas, type SimMember } from '../test-support/sim-replicas';
 import { readWatch } from '../test-support/watch-reader';
+import { NO_CACHE } from '../tuning';
 
 const ALL = { start: new Uint8Array(0), end: undefined };
 
@@ -304,7 +305,7 @@ t.test('a leader cut off from the others serves no stale read, its clients move 
 });
 
 t.test('a member that reads corrupt data stops, and its clients fail over (S7)', async (t) => {
-  const cluster = new SimReplicas('damage', 3);
+  const cluster = new SimReplicas('damage', 3, { tuning: NO_CACHE });
   const { simulator } = cluster;
   await cluster.startAll();
   const leader = await cluster.leader();

@@ -14,6 +14,7 @@ import { WHOLE_REVISION_BYTES_MAX } from '../watch';
 import type { ReplicaConfig } from './replica-options';
 
 t.setTimeout(300_000);
+import { NO_CACHE } from '../tuning';
 
 const SMALL = { tuning: { batchLimits: { keysMax: 8, bytesMax: 1e6 } } };
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `a${100 + i}`);
@@ -81,7 +82,7 @@ t.test('every kind of watch gets all events of a large delete, in order (S9, S32
 });
 
 t.test('a transaction on many large keys reads none of their values (S9)', async (t) => {
-  const { first, kv, run, fill } = await setUp(t, 1);
+  const { first, kv, run, fill } = await setUp(t, 1, { tuning: { ...SMALL.tuning, ...NO_CACHE } });
   const value = new Uint8Array(200_000);
   await fill(100, value);
   const engine = first.engines.current;

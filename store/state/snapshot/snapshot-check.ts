@@ -63,13 +63,17 @@ export class SnapshotCheck {
   /** Checks the records that this piece completes. Pieces may be split anywhere. */
   look(piece: Uint8Array, onRecord?: OnChecked): void {
     assert(this.header.schema >= SCHEMA_VERSION, 'an old snapshot is upgraded first');
+    // What the consumer throws says nothing about the snapshot.
+    const consumer = { isRunning: false };
     try {
       this.#parser.take(piece, (record) => {
         const change = this.#add(record);
+        consumer.isRunning = true;
         onRecord?.(record, change);
+        consumer.isRunning = false;
       });
     } catch (error) {
-      throw asSnapshotDamage(error);
+      throw consumer.isRunning ? error : asSnapshotDamage(error);
     }
     if (this.#parser.counts !== undefined) this.#records.end(this.#parser.counts);
   }

@@ -153,7 +153,7 @@ export class StreamRecord implements EngineEntry {
 
 /** Parses a stream that arrives in pieces. Throws a `RangeError` on malformed input. */
 export class SnapshotStreamParser {
-  /** Those of the end marker, once it is read. */
+  /** The counts of the end marker, once it is read. */
   counts: RecordCounts | undefined;
   readonly #record = new StreamRecord();
   /** The parts of an incomplete item, and the bytes that it is known to lack. */
@@ -197,7 +197,7 @@ export class SnapshotStreamParser {
   }
 }
 
-/** False if the bytes end inside the record. The reader is then as far past their end as is known. */
+/** False if the bytes end inside the record. The reader is then past their end, as far as known. */
 function readRecord(reader: VarintReader, keyLength: number, record: StreamRecord): boolean {
   record.keyAt = reader.offset;
   record.keyEnd = reader.offset += keyLength;

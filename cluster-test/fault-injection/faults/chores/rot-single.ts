@@ -1,4 +1,5 @@
 /** A single member meets a damaged table, while clients use it. */
+import { NO_CACHE } from '../../../../store/tuning';
 import type { Random } from '../../../../base/ports/random';
 import { checkAlarm, type DamageTime, type MemberEvent } from '../../check/alarm-check';
 import { Violation } from '../../check/violation';
@@ -26,7 +27,9 @@ export async function rotSingleMember(scene: Scene, time: DamageTime): Promise<O
   const member = await SideMember.prepare(cluster);
   const drawn = drawProcessTuning(random);
   // So that its few megabytes make many tables.
-  const tuning = { ...drawn, flushBytes: Math.min(drawn.flushBytes, FLUSH_BYTES_MAX) };
+  const flushBytes = Math.min(drawn.flushBytes, FLUSH_BYTES_MAX);
+  // A cache would keep the reads from the damage.
+  const tuning = { ...drawn, flushBytes, ...NO_CACHE };
   const pairs = drawPairs(random);
   const stop = random.pick(['SIGTERM', 'SIGKILL'] as const);
   // LevelDB maps its tables into memory, so a running member would only die of a truncation.
