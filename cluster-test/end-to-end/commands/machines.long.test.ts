@@ -1,7 +1,7 @@
-/** Follows docs/store/machines.md, command by command, on hosts at 127.0.0.x. */
+/** Follows docs/store/machines.md, command by command, on hosts at 127.0.0.x. `day-two` restores. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
@@ -57,7 +57,7 @@ async function setUp(t: Test) {
 
 const printedCommand = (output: string) => /^Start it with: (.+)$/m.exec(output)![1]!;
 
-t.test('start, renew, lose a host, replace it, back up and restore', onLinux, async (t) => {
+t.test('start, renew, lose a host and replace it', onLinux, async (t) => {
   const { hosts, served, issued } = await setUp(t);
   t.match(await hosts.follow('Starting'), /^[abc] +leader .*configmap\/hello created/ms);
   await hosts.logged(A, /leader changed .*leader=[abc]/);
@@ -80,28 +80,39 @@ t.test('start, renew, lose a host, replace it, back up and restore', onLinux, as
   const bundle = dataPaths(join(hosts.home(B), 'keelson'));
   const names = () => requireClusterFile(bundle).members.map(({ name }) => name);
   await eventually('b has recorded the new members', () => names().join() === 'a,b,d');
-
-  await hosts.follow('Backing up');
-  await hosts.run('admin', `${KUBECTL} create configmap after-backup`);
-  const stopped = [A, B, D].map((host) => hosts.server(host).child);
-  const restored = await hosts.follow('Restoring');
-  t.match(restored, /^hello .*^kube-root-ca.crt .*^without-c /ms);
-  t.notMatch(restored, /after-backup/);
-  t.same(
-    stopped.map(({ exitCode }) => exitCode),
-    [0, 0, 0],
-  );
 });
 
-t.test('serve passes on a Kubernetes version and its gates', onLinux, async (t) => {
-  const { hosts } = await setUp(t);
-  await hosts.run('admin', `keelson init --data-dir prod --members a=${A}:2379 --api-port 6443`);
-  const flags = '--kubernetes-version 1.32 --feature-gates InPlacePodVerticalScaling=true';
-  hosts.start(A, `keelson serve --data-dir ../admin/prod/bundles/a ${flags}`);
-  await hosts.logged(A, READY);
-  t.match(await hosts.run('admin', `${KUBECTL} get --raw /version`), 'v1.32.0');
-  t.match(await hosts.run('admin', `${KUBECTL} get --raw /api/v1`), 'pods/resize');
-});
+t.test(
+  'serve passes on a version and gates, and status finds a missed Secret',
+  onLinux,
+  async (t) => {
+    const { hosts } = await setUp(t);
+    await hosts.run('admin', `keelson init --data-dir prod --members a=${A}:2379 --api-port 6443`);
+    const flags = '--kubernetes-version 1.32 --feature-gates InPlacePodVerticalScaling=true';
+    const useKey = (name: string): void => {
+      const keys = [{ name, secret: Buffer.alloc(32, name).toString('base64') }];
+      const resources = [{ resources: ['secrets'], providers: [{ secretbox: { keys } }] }];
+      const type = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration' };
+      writeFileSync(join(hosts.home(A), 'keys.json'), JSON.stringify({ ...type, resources }));
+    };
+    useKey('old');
+    const serve = 'keelson serve --data-dir ../admin/prod/bundles/a';
+    hosts.start(A, `${serve} ${flags} --encryption-provider-config keys.json`);
+    await hosts.logged(A, READY);
+    t.match(await hosts.run('admin', `${KUBECTL} get --raw /version`), 'v1.32.0');
+    t.match(await hosts.run('admin', `${KUBECTL} get --raw /api/v1`), 'pods/resize');
+
+    const status = () => hosts.run('admin', 'keelson status --data-dir prod');
+    await hosts.run('admin', `${KUBECTL} create secret generic missed`);
+    t.notMatch(await status(), 'WARNING');
+    useKey('new');
+    await hosts.logged(A, /missed needs an encryption key/);
+    t.match(
+      await status(),
+      /^WARNING: \/registry\/secrets\/default\/missed needs an encryption key/m,
+    );
+  },
+);
 
 if (isLongRun) {
   t.test('lost quorum, lost data, a reused name, a move and a removal', onLinux, async (t) => {

@@ -1,15 +1,18 @@
 /**
  * Runs the `console` blocks of docs/store/machines.md. Each host is a directory and a loopback
  * address: 10.0.0.N becomes 127.0.0.(N + 1), the ports become free ones, and `scp` becomes `cp`.
+ * On a `HostNetwork`, the addresses and ports are the manual's.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { packageRoot } from '../../../base/node/package-info';
 import { findKubectl } from '../../launch/kubectl';
 import { eventually, KEELSON } from '../../launch/process-cluster';
+import { HostNetwork } from './host-network';
 
 /** A command that stays in the foreground. */
 export interface Server {
@@ -27,12 +30,12 @@ interface Ports {
 /** The hosts of one test. */
 export class ManualHosts {
   readonly #root: string;
-  readonly #ports: Ports;
+  readonly #place: Ports | HostNetwork;
   readonly #servers = new Map<string, Server>();
 
-  constructor(root: string, ports: Ports) {
+  constructor(root: string, place: Ports | HostNetwork) {
     this.#root = root;
-    this.#ports = ports;
+    this.#place = place;
     symlinkSync(KEELSON, join(this.home('bin'), 'keelson'));
     symlinkSync(findKubectl(), join(this.home('bin'), 'kubectl'));
   }
@@ -42,6 +45,13 @@ export class ManualHosts {
     const directory = join(this.#root, host);
     mkdirSync(directory, { recursive: true });
     return directory;
+  }
+
+  /** Gives one host another `keelson`. */
+  install(host: string, command: string): void {
+    const link = join(this.home(`bin-${host}`), 'keelson');
+    rmSync(link, { force: true });
+    symlinkSync(command, link);
   }
 
   /** Runs the commands under a heading, and returns their output. `onDone` follows each. */
@@ -64,12 +74,13 @@ export class ManualHosts {
   /** Runs a shell command that must succeed. */
   async run(host: string, line: string): Promise<string> {
     const options = { ...this.#environment(host), timeout: 120_000 };
-    return (await promisify(execFile)('sh', ['-c', this.#localize(line)], options)).stdout;
+    return (await promisify(execFile)(...this.#shell(host, this.#localize(line)), options)).stdout;
   }
 
-  /** Starts a host's server, in a process group of its own. */
-  start(host: string, line: string): void {
-    const child = spawn('sh', ['-c', `exec ${this.#localize(line)}`], {
+  /** Starts a host's server, or another program under `name`, in a process group of its own. */
+  start(host: string, line: string, name = host): void {
+    if (this.#place instanceof HostNetwork) this.#place.plug(host, true);
+    const child = spawn(...this.#shell(host, `exec ${this.#localize(line)}`), {
       ...this.#environment(host),
       detached: true,
       // With the channel it exits when the test does.
@@ -77,7 +88,7 @@ export class ManualHosts {
     });
     const server = { child, closed: once(child, 'close'), log: '' };
     child.stderr?.on('data', (chunk: Buffer) => (server.log += chunk.toString()));
-    this.#servers.set(host, server);
+    this.#servers.set(name, server);
   }
 
   server(host: string): Server {
@@ -99,6 +110,7 @@ export class ManualHosts {
   /** Kills all processes of a host at once. */
   async powerOff(host: string): Promise<void> {
     const { child, closed } = this.server(host);
+    if (this.#place instanceof HostNetwork && isIP(host) !== 0) this.#place.plug(host, false);
     const isRunning = child.exitCode === null && child.signalCode === null;
     if (isRunning && child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
     await closed;
@@ -109,27 +121,42 @@ export class ManualHosts {
   }
 
   #environment(host: string): { cwd: string; env: NodeJS.ProcessEnv } {
-    const PATH = [this.home('bin'), dirname(process.execPath), process.env['PATH']].join(':');
+    const PATH = [
+      this.home(`bin-${host}`),
+      this.home('bin'),
+      dirname(process.execPath),
+      process.env['PATH'],
+    ].join(':');
     const { KEELSON_TEST_MARK } = process.env;
     return { cwd: this.home(host), env: { PATH, KEELSON_TEST_MARK, HOME: this.home(host) } };
+  }
+
+  #shell(host: string, line: string): [program: string, args: string[]] {
+    if (!(this.#place instanceof HostNetwork)) return ['sh', ['-c', line]];
+    const [program = '', ...args] = this.#place.enter(host);
+    return [program, [...args, 'sh', '-c', `cd '${this.home(host)}' && ${line}`]];
   }
 
   #localize(line: string): string {
     const [, source, host = '', target] = /^scp (.+) (\S+):(\S+)$/.exec(line) ?? [];
     if (source !== undefined) return `cp ${source} '${this.home(host)}/${target}'`;
+    const ports = this.#place;
+    if (ports instanceof HostNetwork) return line;
     return line
-      .replace(
-        /10\.0\.0\.(\d):2379/g,
-        (_all, n) => `127.0.0.${Number(n) + 1}:${this.#ports.replica}`,
-      )
-      .replace(/^keelson (init|snapshot restore)/, `$& --api-port ${this.#ports.api}`);
+      .replace(/10\.0\.0\.(\d):2379/g, (_all, n) => `127.0.0.${Number(n) + 1}:${ports.replica}`)
+      .replace(/^keelson (init|snapshot restore)/, `$& --api-port ${ports.api}`);
   }
 }
 
-function commandsUnder(heading: string): readonly RegExpMatchArray[] {
-  const manual = readFileSync(join(packageRoot(), 'docs/store/machines.md'), 'utf8');
-  const section = manual.split('\n## ').find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  const commands = [...section.matchAll(/^(\S+)\$ (.+)$/gm)];
+/** The text under a heading of the manual. */
+export function sectionOf(heading: string, page = 'docs/store/machines.md'): string {
+  const manual = readFileSync(join(packageRoot(), page), 'utf8');
+  return manual.split('\n## ').find((text) => text.startsWith(`${heading}\n`)) ?? '';
+}
+
+/** Each has the host and the command. */
+export function commandsUnder(heading: string, page?: string): readonly RegExpMatchArray[] {
+  const commands = [...sectionOf(heading, page).matchAll(/^ *(\S+)\$ (.+)$/gm)];
   if (commands.length === 0) throw new Error(`The manual has no commands under "${heading}"`);
   return commands;
 }
