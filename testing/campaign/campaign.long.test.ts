@@ -55,14 +55,15 @@ t.test('the command finds a missing fence without a check, and shrinks it', asyn
   const replay = ['keelson cluster-test --seed s --replay', step, ...flags, '--', ...command];
   t.match(run.stdout, `${replay.join(' ')}\nReal processes do not replay exactly`);
   const logs = join(directory, readdirSync(directory)[0]!, 'run');
-  t.match(readFileSync(join(logs, 'timeline.log'), 'utf8'), /leader +replica-1[^]*\| stored/);
+  t.match(readFileSync(join(logs, 'timeline.log'), 'utf8'), /replica-1 leads[^]*\| stored/);
   t.ok(existsSync(join(logs, 'cluster', 'replica-1.log')));
   t.same(printed(logs, 'pid').map(Number).filter(isAlive), []);
 });
 
 t.test('the fenced program passes every fault of the copies', async (t) => {
   const directory = join(t.testdir(), 'logs');
-  const replay = [...OWN_FAULTS.map(({ name }) => name), 'kill-leader'];
+  const names = OWN_FAULTS.map(({ name }) => name);
+  const replay = [...names.filter((name) => name !== 'outlast-lease'), 'kill-leader'];
   const command = program('store', 'fenced');
   const result = await runCampaign({
     command,
@@ -109,6 +110,19 @@ t.test('a check finds what a client of the API misses while its watch is away', 
   t.same(passed.faults, all);
 });
 
+t.test('a check finds a registration that is not made again after its lease', async (t) => {
+  const campaign = runCampaign({
+    command: program('store', 'registered'),
+    copies: 1,
+    check: async ({ store }) => (await store.count({ prefix: '/members/' })).count === 1,
+    settleMs: 1000,
+    cluster: STORE,
+    replay: ['outlast-lease'],
+    directory: t.testdir(),
+  });
+  t.match((await failureOf(campaign)).message, /^The check failed after .* and 1 fault/);
+});
+
 t.test('a campaign that cannot test says why', async (t) => {
   const options = { cluster: STORE, copies: 1, directory: t.testdir(), minutes: 0.02 };
   const command = program('store', 'fenced');
@@ -124,7 +138,7 @@ t.test('a campaign that cannot test says why', async (t) => {
       { command: program('store', 'idle'), scenario: ['hold-writes', 'lag-watches'] },
       /No fault took effect/,
     ],
-    [{ command: program('store', 'idle'), replay: ['reset-copy', 'hold-writes'] }, /Only reset/],
+    [{ command, replay: ['reset-copy', 'outlast-lease'] }, /Only reset-copy:1 took effect/],
     [{ command: program('store', 'crash') }, /All copies crash without faults[^]*Boom/],
     [{ command, replay: ['split'] }, /Cannot inject split: .*replicas/],
   ] as const;

@@ -158,7 +158,8 @@ t.test("a report shows a program's output as text, and only a little of it", asy
   const text = describeFailure('s', failure, 1);
   t.match(text, /split:1\n.*copy-1 +\| \\u001b\[2Jxxx/);
   t.notMatch(text, /earlier|\p{Cc}\[/u);
-  t.ok(text.length < 1500);
+  t.match(text, '… 992 more in timeline.log');
+  t.ok(text.length < 2500);
   t.equal(written.length, 1002);
 });
 

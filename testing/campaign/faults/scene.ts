@@ -1,6 +1,7 @@
 /** What a fault of a campaign is, and what it may use. */
 import type { Clock } from '../../../base/ports/clock';
 import type { Random } from '../../../base/ports/random';
+import type { StoreClient } from '../../../store/client';
 import type { Cluster, StoreCluster } from '../../cluster/cluster';
 import type { Copies } from '../run/copies';
 import type { Choice } from '../schedule';
@@ -8,6 +9,8 @@ import type { Traffic } from '../traffic/traffic';
 
 export interface Scene {
   readonly cluster: StoreCluster | Cluster;
+  /** A client that no fault of requests reaches. */
+  readonly store: StoreClient;
   readonly copies: Copies;
   /** The store, the API or both: whatever the copies use. */
   readonly sides: readonly Traffic[];

@@ -2,6 +2,7 @@
 import type { InjectableFault } from '../../faults/injection';
 import { COPY_FAULTS } from './copy-faults';
 import { HOLDER_FAULT } from './holder-fault';
+import { LEASE_FAULT } from './lease-fault';
 import { drawMs, type CampaignFault } from './scene';
 import { WATCH_FAULTS } from './watch-faults';
 import { WRITE_FAULTS } from './write-faults';
@@ -9,6 +10,7 @@ import { WRITE_FAULTS } from './write-faults';
 /** The faults that hit the copies. */
 export const OWN_FAULTS: readonly CampaignFault[] = [
   HOLDER_FAULT,
+  LEASE_FAULT,
   ...WRITE_FAULTS,
   ...WATCH_FAULTS,
   ...COPY_FAULTS,

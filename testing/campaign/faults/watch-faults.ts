@@ -77,6 +77,14 @@ async function startBeforeWatch(scene: Scene, side: Traffic): Promise<boolean> {
   return true;
 }
 
+/** Unlike a watch that is closed, one that is reset ends with an error. */
+async function resetLinks({ copies, say, wait }: Scene): Promise<boolean> {
+  say('resetting the connections of all copies');
+  await Promise.all(copies.names.map((name) => copies.link(name).reset()));
+  await wait(1000);
+  return true;
+}
+
 export const WATCH_FAULTS: readonly CampaignFault[] = [
   {
     name: 'close-watches',
@@ -105,6 +113,13 @@ export const WATCH_FAULTS: readonly CampaignFault[] = [
     summary: 'all copies restart, and keys change between their first read and their watch',
     endsRound: true,
     run: onEachSide(startBeforeWatch),
+  },
+  {
+    name: 'reset-links',
+    group: AIMED,
+    summary: 'the connections of all copies are reset, so that their watches fail',
+    endsRound: true,
+    run: resetLinks,
   },
   {
     name: 'lag-watches',

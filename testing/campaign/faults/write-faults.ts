@@ -22,7 +22,7 @@ async function holdWrites(scene: Scene, side: Traffic): Promise<boolean> {
       timeoutMs: Math.max(kind.patienceMs, 1500),
       fits: ({ client, key }) => client !== write.client && key === write.key,
     });
-    const until = other === undefined ? 'a while' : `until ${other.client} had written it`;
+    const until = other === undefined ? 'without a rival write' : `until ${other.client} wrote it`;
     scene.say(`held ${write.client}'s ${write.operation} of ${write.key} ${until}`);
   }
   return hasActed;
@@ -79,7 +79,7 @@ export const WRITE_FAULTS: readonly CampaignFault[] = [
   {
     name: 'hold-writes',
     group: AIMED,
-    summary: 'a write is late, and arrives after another client has changed the same key',
+    summary: 'a write is held for a few seconds, or until another client has changed its key',
     run: onEachSide(holdWrites),
   },
   {

@@ -41,7 +41,10 @@ export class DeadLocks {
       const { keyValue } = await this.#store.get(key);
       if (keyValue?.leaseId !== leaseId || keyValue.modRevision > endRevision) continue;
       await endLease(this.#store, leaseId);
-      this.#timeline.event('campaign', `ended the lease with which the old ${client} held ${name}`);
+      this.#timeline.event(
+        'campaign',
+        `${name} came to the dead process of ${client}: ended its lease`,
+      );
     }
   }
 }

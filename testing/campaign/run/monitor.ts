@@ -18,7 +18,9 @@ export function monitor(stage: Stage, clock: Clock): AsyncDisposable {
     if (term !== undefined && term === knownTerm && known !== 'none') return;
     knownTerm = term;
     const leader = await cluster.leader({ timeoutMs: 0 }).catch(() => 'none');
-    if (leader !== known && !stopping.signal.aborted) timeline.event('leader', leader);
+    if (leader !== known && !stopping.signal.aborted) {
+      timeline.event('cluster', leader === 'none' ? 'no leader' : `${leader} leads`);
+    }
     known = leader;
   };
   const repeat = async (look: () => Promise<void>): Promise<void> => {

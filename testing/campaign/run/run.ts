@@ -160,6 +160,7 @@ export class Run {
       const fault = this.#options.faults.find(({ name }) => name === next.value.name);
       assert(fault !== undefined, 'a schedule names known faults', { step: next.value });
       if (!(await this.#inject(fault, next.value))) {
+        stage.timeline.output('campaign', `${formatStep(next.value)} was skipped`);
         await this.#wait(POLL_MS);
         continue;
       }
@@ -196,6 +197,7 @@ export class Run {
     const { stage, plan, clock } = this.#options;
     return {
       cluster: stage.cluster,
+      store: stage.store,
       copies: stage.copies,
       sides: stage.sides.filter((side) => this.#sides.has(side)),
       clock,

@@ -8,8 +8,8 @@ export interface TimelineOptions {
   readonly write: (line: string, isOutput: boolean) => void;
 }
 
-/** A report shows this many lines of output after each event of the last round. */
-const OUTPUT_LINES_PER_EVENT = 4;
+/** Between two events, a report shows this many of the first lines of output, and of the last. */
+const OUTPUT_LINES = 4;
 const SHOWN_LENGTH_MAX = 200;
 
 /** Writes all lines, and keeps those that a report shows. */
@@ -19,6 +19,8 @@ export class Timeline {
   readonly #startMs: number;
   #kept: string[] = [];
   #outputSinceEvent = 0;
+  /** The newest lines that follow the first ones. */
+  #later: string[] = [];
 
   constructor(options: TimelineOptions) {
     this.#options = options;
@@ -33,27 +35,33 @@ export class Timeline {
   event(source: string, text: string): void {
     const line = this.#format(source, text);
     this.#options.write(line, false);
-    this.#kept.push(line);
+    this.#kept = [...this.lastRound, line];
     this.#outputSinceEvent = 0;
+    this.#later = [];
   }
 
   /** Notes a line that a program printed. */
   output(source: string, text: string): void {
     const line = this.#format(source, `| ${text}`);
     this.#options.write(line, true);
-    if (++this.#outputSinceEvent > OUTPUT_LINES_PER_EVENT) return;
-    this.#kept.push(line.slice(0, SHOWN_LENGTH_MAX));
+    const shown = line.slice(0, SHOWN_LENGTH_MAX);
+    if (++this.#outputSinceEvent <= OUTPUT_LINES) this.#kept.push(shown);
+    else this.#later = [...this.#later, shown].slice(-OUTPUT_LINES);
   }
 
-  /** The events of the last round, each followed by the first lines of output after it. */
+  /** The events of the last round, with the ends of the output between them. */
   get lastRound(): readonly string[] {
-    return this.#kept;
+    const omitted = this.#outputSinceEvent - OUTPUT_LINES - this.#later.length;
+    const gap = omitted > 0 ? [`          … ${omitted} more in timeline.log`] : [];
+    return [...this.#kept, ...gap, ...this.#later];
   }
 
   /** Begins the next round. */
   nextRound(): void {
     this.round += 1;
     this.#kept = [];
+    this.#later = [];
+    this.#outputSinceEvent = 0;
   }
 
   #format(source: string, text: string): string {

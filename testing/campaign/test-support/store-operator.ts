@@ -1,7 +1,7 @@
 /**
  * Raises a counter under a lock, and prints each value that it has stored. With the argument
  * `unfenced`, a copy that has lost the lock still writes. With `idle`, it only
- * reads, and with `crash` it does so once.
+ * reads, and with `crash` it does so once. With `registered`, it also has a key with a lease.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectStore } from '../../../runtime/library/store/connect-store';
@@ -24,6 +24,9 @@ async function main(): Promise<never> {
   process.stdout.write(`pid ${process.pid}\n`);
   if (process.argv[2] === 'crash')
     throw new Error(`Boom at ${(await store.get('/counter')).revision}`);
+  if (process.argv[2] === 'registered') {
+    await store.put('/members/a', '', { leaseId: (await store.lease(3)).leaseId });
+  }
   for (;;) {
     if (process.argv[2] === 'idle') await store.get('/counter');
     else await store.withLock('/lock', raise, { ttlSeconds: 30 }).catch(() => sleep(200));
