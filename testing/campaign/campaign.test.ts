@@ -37,6 +37,8 @@ t.test('a seed fixes the schedule, and each pass has every aimed fault', async (
   const pass = aimed.length + 2;
   t.same(draw('a', 100), draw('a', 100));
   t.notSame(draw('a', 100), draw('b', 100));
+  const opening = ['expire-watches', 'hold-writes', 'lose-responses', 'pause-holder'];
+  t.same(namesOf(draw('a', 4)).toSorted(), opening);
   const steps = draw('a', 2 * pass + 6);
   for (const half of [steps.slice(0, pass), steps.slice(pass)]) {
     const drawn = namesOf(half).filter((name) => aimed.includes(name));

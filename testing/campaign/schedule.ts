@@ -14,6 +14,8 @@ export interface Step {
 export interface Choice {
   readonly name: string;
   readonly group: string;
+  /** Set for the faults behind the commonest bugs, which open a schedule. */
+  readonly comesFirst?: boolean;
 }
 
 /** The faults that wait for a moment in the program's work. They find most bugs. */
@@ -40,7 +42,9 @@ export function* drawSteps(seed: string, choices: readonly Choice[]): Generator<
   for (let number = 1; ;) {
     const length = number === 1 ? OTHERS_PER_PASS.first : OTHERS_PER_PASS.later;
     const others = decks.flatMap((deck) => Array.from({ length }, () => deck.next().value));
-    for (const { name } of shuffled([...aimed, ...others], random)) {
+    const pass = shuffled([...aimed, ...others], random);
+    const first = number === 1 ? pass.filter(({ comesFirst }) => comesFirst) : [];
+    for (const { name } of [...first, ...pass.filter((each) => !first.includes(each))]) {
       yield { name, number: number++ };
     }
   }

@@ -73,6 +73,7 @@ async function pauseUntilLost(
 export const HOLDER_FAULT: CampaignFault = {
   name: 'pause-holder',
   group: AIMED,
+  comesFirst: true,
   summary: 'the holder of a lock or Lease is paused at a write, until another copy has taken over',
   run: onEachSide(pauseHolder),
 };

@@ -96,6 +96,7 @@ export const WATCH_FAULTS: readonly CampaignFault[] = [
   {
     name: 'expire-watches',
     group: AIMED,
+    comesFirst: true,
     summary: 'watches fall behind, and the history that they need is compacted',
     endsRound: true,
     run: onEachSide((scene, side) => expireWatches(scene, side, 'prompt')),

@@ -79,12 +79,14 @@ export const WRITE_FAULTS: readonly CampaignFault[] = [
   {
     name: 'hold-writes',
     group: AIMED,
+    comesFirst: true,
     summary: 'a write is held for a few seconds, or until another client has changed its key',
     run: onEachSide(holdWrites),
   },
   {
     name: 'lose-responses',
     group: AIMED,
+    comesFirst: true,
     summary: 'writes take effect, but time out',
     run: onEachSide(failWrites(() => 'commit-then-timeout', 'lost the response of')),
   },
