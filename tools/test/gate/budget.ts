@@ -4,7 +4,7 @@ import { timingOf } from '../select';
 import type { Timings } from '../timings';
 
 /** The time that the selection fills, for the whole of `.ci/run`. */
-export const TARGET_SECONDS = 27.5 * 60;
+export const TARGET_SECONDS = 28 * 60;
 
 /** The time that no selection may exceed, even if its files do not fit the target. */
 export const LIMIT_SECONDS = 30 * 60;
