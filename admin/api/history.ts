@@ -3,7 +3,7 @@ import type { ObjectHistory } from '../../apiserver/control';
 import { Authors } from './authors';
 import type { CallOptions, ControlCalls } from './client';
 
-/** Every retained revision with its diff, oldest first. `peers` are all the API servers, if several. */
+/** Every retained revision with its diff, oldest first. `peers` are all the API servers. */
 export async function fetchHistory(
   client: ControlCalls,
   options: CallOptions,

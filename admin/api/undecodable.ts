@@ -6,7 +6,7 @@ import { contextNameOf } from '../../setup/machines/plan';
 import { ControlClient } from './client';
 import { findControlTarget, type TargetOptions } from './target';
 
-/** It includes the connection, which a lost machine neither accepts nor refuses. */
+/** The limit includes the connection, which a lost machine neither accepts nor refuses. */
 const TIMEOUT_MS = 3_000;
 
 /** What API servers know of objects that they cannot read, now or after a restart. */

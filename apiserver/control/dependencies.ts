@@ -19,7 +19,7 @@ export interface ControlDependencies {
   readonly resources: ResourceTable;
   readonly services: ServiceResolver;
   readonly webhooks: WebhookClient;
-  /** Its warning names an object that needs a key that was removed from the configuration. */
+  /** Has a warning if an object needs a key that was removed from the configuration. */
   readonly encryption?: { readonly warning: string | undefined } | undefined;
   /** The server's own client, whose requests bypass faults and the request log. */
   readonly loopback: Loopback;

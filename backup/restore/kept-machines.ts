@@ -81,7 +81,7 @@ export function addressWarnings(old: ClusterFile, restored: ClusterFile): readon
   ];
 }
 
-/** Those of removed members stay, under another name once a new member has theirs. */
+/** The certificates of removed members stay, under another name once a new member has theirs. */
 function bundlesIn({ root }: DataPaths): readonly string[] {
   const foldersIn = (parent: string): string[] =>
     (existsSync(parent) ? readdirSync(parent) : []).filter((name) =>

@@ -11,7 +11,7 @@ export interface Leadership {
 
 /**
  * Called once: with an error if the command certainly was not appended, and without one when it is
- * appended or forwarded. The proposer may be in the middle of its work, so do not call it from here.
+ * appended or forwarded. The proposer may be in the middle of its work, so do not call it here.
  */
 export type OnOffered = (refusal: RaftError | undefined) => void;
 

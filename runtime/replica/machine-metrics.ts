@@ -1,5 +1,5 @@
 /**
- * The port on which a machine's replica serves its metrics and health checks by default. It uses the
+ * The default port on which a machine's replica serves its metrics and health checks. It uses the
  * API's CA, because any certificate of the store's would let Prometheus read the data too.
  */
 import { describeFailure } from '../../base/failure';

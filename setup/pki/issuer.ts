@@ -39,7 +39,7 @@ export class Issuer {
     return pair;
   }
 
-  /** Issues a leaf, unless the one at `path` is still good. With `isExact`, it has no other name. */
+  /** Issues a leaf, unless the one at `path` is still good. With `isExact`, no other name. */
   async leaf(
     path: CertificatePaths,
     authority: CertifiedKey,

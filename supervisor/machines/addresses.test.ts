@@ -79,7 +79,7 @@ t.test('a name comes and goes, in the certificates and the kubeconfigs', async (
   await t.rejects(inBundle, /has no CA keys/);
 });
 
-t.test("a port for metrics is nobody else's, and a bundle of 0.10.0 keeps its target", (t) => {
+t.test('a port for metrics has no other use, and a bundle of 0.10.0 keeps its target', (t) => {
   const members = [2379, 2382, 65_534].map((port) => ({ name: `m${port}`, address: `h:${port}` }));
   const cluster = planCluster('0123456789abcdef', { members });
   t.strictSame(

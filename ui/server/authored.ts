@@ -9,7 +9,7 @@ import { linesOf } from '../../base/node/network/http-request';
 
 type Complete = (changes: readonly Change[]) => Promise<readonly Change[]>;
 
-/** These two keep the digits of 64-bit integers. */
+/** Both functions keep the digits of 64-bit integers. */
 const parse = (bytes: Uint8Array): unknown => parseTrustedJson(bytes);
 const lineOf = (value: unknown): string => `${stringifyJson(value as Json)}\n`;
 

@@ -15,7 +15,7 @@ export interface UiTargets {
   readonly shared: ControlTarget;
   /** By name, if there are several. */
   readonly servers?: ReadonlyMap<string, ControlTarget>;
-  /** Those that may know the author of a change; by default `servers`. */
+  /** The servers that may know the author of a change; by default `servers`. */
   readonly peers?: readonly ControlTarget[];
 }
 
@@ -53,7 +53,7 @@ export class Upstream {
   #authors: Authors | undefined;
 
   /**
-   * A restart may change the servers, ports and credentials. So `locate` runs again after a failure,
+   * A restart may change the servers, ports and credentials. `locate` runs again after a failure,
    * and when `changedMs` changes: a cluster serves before it has rewritten its kubeconfig.
    */
   constructor(locate: () => UiTargets, changedMs: () => number | undefined = () => undefined) {

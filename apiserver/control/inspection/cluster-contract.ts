@@ -29,7 +29,7 @@ export type Member = { readonly name: string; readonly address: string } & (
   | {
       readonly reachable: false;
       readonly reason: string;
-      /** It has missed this poll, but a longer wait for it has not ended yet. */
+      /** The member has missed this poll, but a longer wait for it has not ended yet. */
       readonly slow?: true;
     }
 );

@@ -6,7 +6,7 @@ import type { WriteStats } from './write-stats';
 /** Reaches the members of a replicated store. */
 export interface MemberSource {
   readonly storage: 'keelson' | 'etcd';
-  /** Asks each member directly. One that is silent for too long is unreachable. Polls may overlap. */
+  /** Asks each member directly. One that stays silent is unreachable. Polls may overlap. */
   poll(timeoutMs: number): Promise<readonly Member[]>;
 }
 

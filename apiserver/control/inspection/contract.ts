@@ -116,7 +116,7 @@ export interface Change extends ObjectRef, ObjectPair {
 /** The request that made a change. */
 export type Author = Pick<RequestSubject, 'user' | 'userAgent' | 'verb' | 'subresource'>;
 
-/** Those of the `revisions`, separated by commas, that requests to this API server have made. */
+/** The writes among `revisions`, separated by commas, that this API server has served. */
 export interface AuthorPage {
   /** The uid of the namespace kube-system. In another cluster, a revision is another write. */
   readonly cluster: string;
@@ -260,7 +260,7 @@ export interface ObjectDetail extends ObjectRef {
 
 /** An object that names another as its owner. */
 export interface Dependent extends ObjectRef {
-  /** Of a Pod. */
+  /** Set for a Pod. */
   readonly phase?: string;
 }
 

@@ -14,7 +14,7 @@ export interface RemovedResource extends Omit<NamedResource, 'version' | 'subres
   readonly revision: number;
 }
 
-/** Scans each revision once. A CRD goes after its objects, so it is retained as long as they are. */
+/** Scans each revision once. A CRD goes after its objects, so it is retained as long as they. */
 export class RemovedResources {
   readonly #definitions: KvResource;
   readonly #byName = new Map<string, RemovedResource>();
@@ -25,7 +25,7 @@ export class RemovedResources {
     this.#definitions = definitions;
   }
 
-  /** Those deleted since the last compaction, latest first. One may be defined again. */
+  /** The CRDs deleted since the last compaction, latest first. One may be defined again. */
   async all(signal: AbortSignal): Promise<readonly RemovedResource[]> {
     const { compacted, current } = await retainedRange(this.#definitions.kv);
     const after = Math.max(this.#scanned, compacted);

@@ -20,7 +20,7 @@ export interface Identity {
   verify?(): Promise<void> | undefined;
 }
 
-/** Whom a command names (S51); undefined for a trusted client. Throws for rejected credentials. */
+/** A command's caller (S51); undefined for a trusted client. Throws for rejected credentials. */
 export function callerOf(identity: Identity, auth: AuthTable): Caller | undefined {
   const caller = auth.isEnabled ? identity.identify(auth) : ANONYMOUS;
   if (caller === 'trusted') return undefined;

@@ -1,4 +1,4 @@
-/** Whom a `UserStore` names in the commands that it proposes. */
+/** The caller that a `UserStore` names in the commands that it proposes. */
 import t from 'tap';
 import { utf8 } from '../../../base/encoding/bytes';
 import { ANONYMOUS, EMPTY_AUTH_TABLE } from '../../auth';
