@@ -10,6 +10,12 @@ const REOPENING_MS = 3000;
 /** A copy that has just been started may have to be compiled first. */
 const FIRST_WATCH_MS = 8000;
 
+/** Whether a trap fires soon. The watch of a lock's waiter is open only now and then. */
+function meetsWatch({ until }: Scene, ...traps: readonly Trap[]): Promise<boolean> {
+  const counts = (): Promise<number[]> => Promise.all(traps.map((trap) => trap.fired()));
+  return until(async () => (await counts()).some((count) => count > 0), 1000);
+}
+
 /** Lets a second pass, and a few writes. */
 async function letWritesPass(scene: Scene, side: Traffic): Promise<string> {
   const [writes] = await Promise.all([
@@ -30,7 +36,7 @@ async function keepAway(scene: Scene, side: Traffic, gate: Trap, forMs: number):
 async function closeWatches(scene: Scene, side: Traffic): Promise<boolean> {
   await using gate = await side.trap('hold', WATCHES);
   await using close = await side.trap('watch-close', WATCHES);
-  if ((await close.fired()) === 0) return false;
+  if (!(await meetsWatch(scene, close, gate))) return false;
   scene.say('closed the watches of the copies');
   await keepAway(scene, side, gate, REOPENING_MS);
   return true;
@@ -43,7 +49,7 @@ async function expireWatches(
   next: 'prompt' | 'late',
 ): Promise<boolean> {
   await using silence = await side.trap('watch-silence', WATCHES);
-  if ((await silence.fired()) === 0) return false;
+  if (!(await meetsWatch(scene, silence))) return false;
   scene.say(`withheld the events of the copies' watches, and ${await letWritesPass(scene, side)}`);
   if (next === 'prompt') await scene.stopLoad();
   await using gate = next === 'late' ? await side.trap('hold', WATCHES) : undefined;
@@ -55,7 +61,7 @@ async function expireWatches(
 
 async function lagWatches(scene: Scene, side: Traffic): Promise<boolean> {
   await using silence = await side.trap('watch-silence', WATCHES);
-  if ((await silence.fired()) === 0) return false;
+  if (!(await meetsWatch(scene, silence))) return false;
   const forMs = drawMs(scene, 1500, 3000);
   scene.say(`withholding the events of the copies' watches for ${seconds(forMs)}`);
   await scene.wait(forMs);
@@ -65,7 +71,7 @@ async function lagWatches(scene: Scene, side: Traffic): Promise<boolean> {
 async function startBeforeWatch(scene: Scene, side: Traffic): Promise<boolean> {
   {
     await using probe = await side.trap('watch-silence', WATCHES);
-    if ((await probe.fired()) === 0) return false;
+    if (!(await meetsWatch(scene, probe))) return false;
   }
   await using traps = new AsyncDisposableStack();
   const gate = traps.use(await side.trap('hold', WATCHES));
