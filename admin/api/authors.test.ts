@@ -12,6 +12,10 @@ const serverOf = (call: (options: CallOptions) => Promise<object>) =>
     call: (_method: string, _path: string, options: CallOptions) => call(options),
   }) as ControlCalls;
 
+const silent = serverOf(
+  ({ signal }) => new Promise((_, reject) => signal?.addEventListener('abort', reject)),
+);
+
 function knowing(cluster: string, revision: number, user: string): ControlCalls {
   return serverOf(() => Promise.resolve({ cluster, items: [{ revision, author: { user } }] }));
 }
@@ -25,12 +29,18 @@ t.test('a failed server and one of another cluster add nothing', async (t) => {
 
 t.test('a silent server delays no author that is known, and a known one stays', async (t) => {
   const own = knowing('ours', 1, 'ann');
-  const silent = serverOf(
-    ({ signal }) => new Promise((_, reject) => signal?.addEventListener('abort', reject)),
-  );
   const servers = [own, silent, knowing('ours', 2, 'bob')];
   const authors = new Authors(servers);
   t.same(usersOf(await authors.complete(own, CHANGES)), ['ann', 'bob']);
   servers.fill(silent);
   t.same(usersOf(await authors.complete(own, CHANGES)), ['ann', 'bob']);
+});
+
+t.test('a server that never accepts the connection adds nothing after the timeout', async (t) => {
+  const timeout = new AbortController();
+  t.capture(AbortSignal, 'timeout', () => timeout.signal);
+  const own = knowing('ours', 1, 'ann');
+  const completed = new Authors([own, silent]).complete(own, CHANGES);
+  timeout.abort();
+  t.same(usersOf(await completed), ['ann', undefined]);
 });

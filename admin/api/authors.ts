@@ -11,7 +11,8 @@ type Written = Pick<Change, 'author' | 'timeMs'>;
 
 /** As many as an API server keeps. */
 const REVISIONS_MAX = 10_000;
-const SILENCE_MS_MAX = 3000;
+/** It includes the connection, which a lost machine neither accepts nor refuses. */
+const TIMEOUT_MS = 3_000;
 
 /** Remembers what it has learned, so that an author stays when its server is slow or gone. */
 export class Authors {
@@ -36,15 +37,13 @@ export class Authors {
   /** Does not wait for a silent server once the others have named every author. */
   async #ask(source: ControlCalls, revisions: readonly number[]): Promise<void> {
     const found = new AbortController();
+    const timeout = AbortSignal.timeout(TIMEOUT_MS);
+    const signal = AbortSignal.any([found.signal, timeout]);
     const read = (server: ControlCalls, asked: readonly number[]) =>
       server
-        .call<AuthorPage>('GET', 'authors', {
-          query: { revisions: asked.join() },
-          signal: found.signal,
-          idleTimeoutMs: SILENCE_MS_MAX,
-        })
+        .call<AuthorPage>('GET', 'authors', { query: { revisions: asked.join() }, signal })
         .catch((error: unknown) => {
-          if (error instanceof CommandError || found.signal.aborted) return undefined;
+          if (error instanceof CommandError || signal.aborted) return undefined;
           throw error;
         });
     const own = read(source, []);

@@ -24,7 +24,7 @@ export interface FoundTarget extends ControlTarget {
   readonly context: string;
   /** If the URL balances across several API servers, the context of each; otherwise empty. */
   readonly backendContexts: readonly string[];
-  /** If there are several, the URLs of all contexts with this user and this CA. */
+  /** If there are several, the URLs of all contexts with this user, CA and URL path. */
   readonly peerUrls: readonly string[];
   /** The kubeconfig. */
   readonly file: string;
@@ -92,6 +92,8 @@ export function peersOf(target: FoundTarget): readonly ControlTarget[] {
 function peerUrlsOf(config: Section, own: Section, user: string): readonly string[] {
   const authorityOf = (cluster: Section): string =>
     cluster.text('certificate-authority-data') || cluster.text('certificate-authority');
+  // A gateway has one CA and one token for all clusters, and tells them apart by the path.
+  const pathOf = (url: string) => URL.parse(url)?.pathname.replace(/\/$/, '');
   const names = config
     .sections('contexts')
     .map((each) => each.section('context'))
@@ -102,7 +104,8 @@ function peerUrlsOf(config: Section, own: Section, user: string): readonly strin
     .map((each) => each.section('cluster'))
     .filter((cluster) => authorityOf(own) !== '' && authorityOf(cluster) === authorityOf(own))
     .map((cluster) => cluster.text('server'))
-    .filter((url) => url.startsWith('https://') && URL.canParse(url));
+    .filter((url) => url.startsWith('https://') && URL.canParse(url))
+    .filter((url) => pathOf(url) === pathOf(own.text('server')));
   return new Set(urls).size > 1 ? [...new Set(urls)] : [];
 }
 
