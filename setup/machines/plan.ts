@@ -65,6 +65,12 @@ export function checkMember(cluster: ClusterFile, { name, address }: NamedMember
     );
   }
   for (const other of cluster.members.filter((each) => each.name !== name)) {
+    if (canonical(metricsAddressOf(other) ?? '') === canonical(address)) {
+      throw new CommandError(
+        `${name} cannot use ${address}: that is the metrics port of ${other.name}. ` +
+          'Use another port.',
+      );
+    }
     if (addressesOf(other).map(canonical).includes(canonical(address))) {
       throw new CommandError(`${name} and ${other.name} cannot both use ${address}.`);
     }
@@ -89,6 +95,7 @@ export function withMembers(cluster: ClusterFile, current: readonly MemberAddres
   const taken = new Set(
     [...current.map(({ address }) => address), ...members.flatMap(addressesOf)].map(canonical),
   );
+  const plain = new Set(current.map(({ address }) => canonical(plainMetricsAddressOf(address))));
   for (const { name, memberId, address } of current) {
     if (members.some((known) => known.memberId === memberId)) continue;
     const apiPort = cluster.machines?.apiPort ?? DEFAULT_API_PORT;
@@ -97,7 +104,8 @@ export function withMembers(cluster: ClusterFile, current: readonly MemberAddres
     taken.add(canonical(apiAddressOf(member)));
     const { host, port } = hostPort(address);
     const metrics = { host, port: port + METRICS_OFFSET };
-    while (taken.has(canonical(formatAddress(metrics)))) metrics.port += 1;
+    const unavailable = taken.union(plain);
+    while (unavailable.has(canonical(formatAddress(metrics)))) metrics.port += 1;
     taken.add(canonical(formatAddress(metrics)));
     members.push({ ...member, ...(metrics.port <= PORT_MAX && { metricsPort: metrics.port }) });
   }
@@ -111,6 +119,12 @@ export function apiAddressOf({ address, apiPort = DEFAULT_API_PORT }: ClusterMem
 
 function metricsAddressOf({ address, metricsPort: port }: ClusterMember): string | undefined {
   return port === undefined ? undefined : formatAddress({ host: hostOf(address), port });
+}
+
+/** Where the manual has `--metrics-listen` for the member at `address`. */
+function plainMetricsAddressOf(address: string): string {
+  const { host, port } = hostPort(address);
+  return formatAddress({ host, port: port + PLAIN_METRICS_OFFSET });
 }
 
 function addressesOf(member: ClusterMember): readonly string[] {
@@ -129,8 +143,7 @@ export function apiServerNameOf({ name }: ClusterMember): string {
 
 /** A member without a port for metrics needs the `--metrics-listen` that the manual names. */
 export function scrapeTargetsOf(member: ClusterMember): readonly ScrapeTarget[] {
-  const { host, port } = hostPort(member.address);
-  const plain = formatAddress({ host, port: port + PLAIN_METRICS_OFFSET });
+  const plain = plainMetricsAddressOf(member.address);
   const secure = metricsAddressOf(member);
   return [
     { name: member.name, role: 'replica', address: secure ?? plain, hasTls: secure !== undefined },

@@ -86,7 +86,15 @@ t.test('a port for metrics has no other use, and a bundle of 0.10.0 keeps its ta
     cluster.members.map(({ metricsPort }) => metricsPort),
     [2383, 2385, undefined],
   );
-  t.throws(() => checkMember(cluster, { name: 'new', address: 'h:2383' }), /cannot both use/);
+  const add = (address: string) => () => checkMember(cluster, { name: 'new', address });
+  t.throws(add('h:2383'), /new cannot use h:2383: that is the metrics port of m2379/);
+  t.doesNotThrow(add('h:2386'));
+  const close = [2379, 2380].map((port) => ({ name: `m${port}`, address: `h:${port}` }));
+  t.strictSame(
+    planCluster(cluster.clusterId, { members: close }).members.map((each) => each.metricsPort),
+    [2383, 2384],
+    'the ports for --metrics-listen stay free',
+  );
   const old = { name: 'a', memberId: '', address: 'h:2379', hasStarted: true };
   t.match(scrapeTargetsOf(old)[0], { address: 'h:2381', hasTls: false });
   t.end();

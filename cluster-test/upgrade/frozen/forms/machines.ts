@@ -16,7 +16,8 @@ import { storeObjects } from './objects';
 
 /** A bundle stores its peers' addresses, so these ports are fixed. No other test uses them. */
 const MACHINES = { a: '127.0.0.1:17351', b: '127.0.0.1:17352', c: '127.0.0.1:17353' };
-const REMOVED = '127.0.0.1:17354';
+/** Below the others, whose API servers and metrics take the ports above them. */
+const REMOVED = '127.0.0.1:17350';
 /** Only `a` runs an API server. */
 const API_PORT = 17_355;
 
