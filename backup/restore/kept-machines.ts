@@ -1,7 +1,7 @@
 /**
  * What a restore onto machines takes over from the old admin directory. It keeps every CA and the
- * key that signs tokens, so the old bundles would still be accepted. The restored state therefore
- * withdraws all of them (S89), including those that the backup and the directory do not know.
+ * key that signs tokens, so the old bundles would still be trusted. Members reject those that name
+ * another cluster, and the restored state withdraws the certificates that do not show it (S89).
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,6 +22,7 @@ import { readCredentials, type KeptCredentials } from './kept-clients';
 
 /** An old cluster on several machines, read and checked. */
 export interface KeptMachines extends KeptCredentials {
+  readonly root: string;
   readonly old: ClusterFile;
   readonly predecessors: Predecessors;
 }
@@ -49,7 +50,7 @@ export async function readKeptMachines(directory: string, nowMs: number): Promis
     memberIds: [...new Set([...members.map(({ memberId }) => memberId), ...memberIds])],
     serialNumbers: [...new Set([...bundles.flatMap(unnamedSerialNumbers), ...serialNumbers])],
   };
-  return { ...credentials, old, predecessors };
+  return { ...credentials, root: paths.root, old, predecessors };
 }
 
 /** The old port and names, and those of the flags. A replaced load balancer keeps its name. */
@@ -67,6 +68,22 @@ export function withOldNames(given: MachinesOptions, { machines }: ClusterFile):
 export function withSavedCluster(known: Predecessors, savedId: string | undefined): Predecessors {
   if (savedId === undefined || known.clusterIds.includes(savedId)) return known;
   return { ...known, clusterIds: [...known.clusterIds, savedId] };
+}
+
+/**
+ * Warns of a backup that may be of an unrelated cluster. That is no error, because a directory
+ * knows neither its successors, nor a cluster from which it was restored without its clients.
+ */
+export function originWarnings(
+  { root, old, predecessors }: KeptMachines,
+  savedId: string | undefined,
+): readonly string[] {
+  if (savedId === undefined || predecessors.clusterIds.includes(savedId)) return [];
+  return [
+    `The backup is of cluster ${savedId}, which ${root} (cluster ${old.clusterId}) has no ` +
+      "record of. That directory's clients get access to the backup's data. If it is the wrong " +
+      'one, delete the new directory and restore again.',
+  ];
 }
 
 /** Names the old addresses that clients may dial, and that the new cluster lacks. */

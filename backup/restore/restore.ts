@@ -44,7 +44,13 @@ import { withKeelsonSnapshot, type ConvertOptions, type SnapshotSource } from '.
 import { bundleDirectory, createAdminDirectory } from '../../setup/machines/admin-directory';
 import { planCluster, type MachinesOptions } from '../../setup/machines/plan';
 import { readKeptClients, type KeptClients } from './kept-clients';
-import { addressWarnings, readKeptMachines, withOldNames, withSavedCluster } from './kept-machines';
+import {
+  addressWarnings,
+  originWarnings,
+  readKeptMachines,
+  withOldNames,
+  withSavedCluster,
+} from './kept-machines';
 import { withMemberSnapshot } from '../save/member-snapshot';
 import { withNewStorage, withStoppedMember } from '../offline/open-member';
 import { replicasFor } from './replica-count';
@@ -140,7 +146,8 @@ async function restoreOnMachines(
   const clusterId = randomHexId(systemRandom().random);
   const planned = planCluster(clusterId, kept ? withOldNames(options, kept.old) : options);
   const restored = await restoreInto(dataPaths(dataDir).root, options, async (building, plan) => {
-    const predecessors = kept && withSavedCluster(kept.predecessors, clusterIdOf(plan));
+    const savedId = clusterIdOf(plan);
+    const predecessors = kept && withSavedCluster(kept.predecessors, savedId);
     const addedRole = predecessors && restoreRecordOf(clusterId, predecessors);
     const cluster = { ...asStarted(planned), ...(predecessors && { predecessors }) };
     kept?.writeTo(building);
@@ -151,9 +158,15 @@ async function restoreOnMachines(
       const member = knownMember({ ...cluster, memberId, name, addedRole }, directory);
       state = await writeMember(member, plan, 'deferred', onProgress);
     }
-    return { ...(state as RestoredState), cluster };
+    return { ...(state as RestoredState), cluster, savedId };
   });
-  const ofKept = kept ? [...kept.warnings, ...addressWarnings(kept.old, planned)] : [];
+  const ofKept = kept
+    ? [
+        ...originWarnings(kept, restored.savedId),
+        ...kept.warnings,
+        ...addressWarnings(kept.old, planned),
+      ]
+    : [];
   return { ...restored, notes: [], lacksFiles: false, warnings: [...restored.warnings, ...ofKept] };
 }
 

@@ -235,9 +235,13 @@ function loadFaults(): typeof Faults {
 }
 
 /** How the member and its peers show who they are. */
-function proofsOf(options: StartReplicaOptions, { tls }: Membership): Partial<ReplicaConfig> {
+function proofsOf(
+  options: StartReplicaOptions,
+  { tls, bundle }: Membership,
+): Partial<ReplicaConfig> {
   return {
     isMutuallyAuthenticated: tls !== undefined,
+    isOfBundle: bundle !== undefined,
     hasCertifiedPeers: options.ports !== undefined && hasCertifiedPeers(options.ports),
     isSelfHealing: options.selfHeal === true,
     joinLogin: joinLoginOf(options.joinUser),

@@ -54,7 +54,8 @@ export function storeClientProfile(clusterId: string, memberId?: string): LeafPr
 
 /**
  * A replica. Its host is included for etcd clients, which verify the address they dial. The clients
- * that a restore has kept may verify the name of one of `formerClusterIds`.
+ * that a restore has kept may verify the name of one of `formerClusterIds`. The own cluster's name
+ * must come first, because members tell by it whose machine this is (S89).
  */
 export function memberProfile(
   clusterId: string,

@@ -65,6 +65,7 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
           logger,
           state,
           changeAuth: (it) => assembled.store.changeAuth(it),
+          onlyClusterId: config.isOfBundle === true ? config.clusterId : undefined,
         })
       : undefined;
   // Only a certificate that names its member can be withdrawn.

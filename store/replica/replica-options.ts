@@ -51,6 +51,8 @@ export interface ReplicaConfig {
   readonly isJoining?: boolean;
   /** Whether peers prove their names by certificates (N1). Default false: a plain network. */
   readonly isMutuallyAuthenticated?: boolean;
+  /** Runs from a machine's bundle, so it rejects the machines of other clusters (S89). */
+  readonly isOfBundle?: boolean;
   /** Whether the peer ports demand a certificate, though it need not name the member. */
   readonly hasCertifiedPeers?: boolean;
   /** Whether clients can get such a certificate too, so that it counts only without users. */

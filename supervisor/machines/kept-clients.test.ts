@@ -133,7 +133,8 @@ t.test('clients go on, and no old machine gets in, through two restores', async 
     ['backup', 'second'],
     ['later-backup', 'prod'],
   ] as const) {
-    await restore(file, `from-${from}`, from);
+    const restored = await restore(file, `from-${from}`, from);
+    t.equal(restored.warnings.join().includes('has no record of'), from === 'prod');
     const third = await start(`from-${from}`);
     await checkAccess(`from-${from}`, 'second/bundles/b');
     await third.close();
@@ -144,6 +145,25 @@ t.test('clients go on, and no old machine gets in, through two restores', async 
     cluster: { machines: { apiPort: 7443, loadBalancer: 'new:1', tlsSan: ['lb', 'api', 'more'] } },
     warnings: [/^No machine serves at 127.0.0.1:\d+ any more/],
   });
+});
+
+t.test('the machines of a restore get into neither the original nor a sibling', async (t) => {
+  const { start, save, restore, connect, rejects } = await setUp(t);
+  const checkAccess = async (own: string): Promise<void> => {
+    for (const folder of ['prod', `${own}/bundles/a`]) {
+      await t.resolves(connect(folder).get('/k'), folder);
+    }
+    await t.resolves(connect(`${own}/bundles/a`, 'member-a').get('/k'));
+    await Promise.all([rejects('drill/bundles/a'), rejects('drill/bundles/a', 'member-a')]);
+  };
+  const original = await start('prod');
+  await save('backup', 'prod');
+  await restore('backup', 'drill', 'prod');
+  await checkAccess('prod');
+  await original.close();
+  await restore('backup', 'sibling', 'prod');
+  await start('sibling');
+  await checkAccess('sibling');
 });
 
 t.test(

@@ -29,7 +29,9 @@ const KEPT_NOTE =
   "etcd's clients need the new endpoints and certificates, which up.json lists after the start.";
 const KEPT_MACHINES_NOTE =
   'Kubeconfigs, store certificates, and the tokens from before the backup stay valid. All old bundles are locked out.\n' +
-  'Stop any old machine that still runs, and pass the flags of serve again. Use the new directory from now on.';
+  'Stop any old machine that still runs, and pass the flags of serve again. Use the new directory from now on.\n' +
+  'For a drill, omit --keep-clients: the new directory and its bundles have keys of the old ' +
+  'cluster, and give full access to it.';
 const NEW_CREDENTIALS_NOTE =
   'Clients need new kubeconfigs and tokens. To keep theirs, restore with --keep-clients OLD_DIR instead.';
 const KUBERNETES_NOTE =

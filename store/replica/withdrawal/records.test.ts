@@ -7,7 +7,7 @@ import { encodeHello } from '../../../raft/transport/codec';
 import { initialMemberTable } from '../../../raft/service/member-table';
 import { idOf } from '../../test-support/etcd-member';
 import { guardedNetwork } from './guarded-network';
-import { isWithdrawn, marksOf, memberIdName, recordOf, restoreRecordOf } from './records';
+import { isOfOtherMachine, isWithdrawn, marksOf, memberIdName, recordOf } from './records';
 import type { Withdrawals } from './withdrawals';
 
 const HEALED = idOf(1);
@@ -27,21 +27,20 @@ t.test('a record counts only once its member is removed', (t) => {
   t.end();
 });
 
-t.test("a restore withdraws the former clusters' machines, and not their clients (S89)", (t) => {
-  const first = idOf(11);
-  const second = idOf(12);
+t.test("other clusters' machines are told from the own, and from clients (S89)", (t) => {
+  const former = idOf(11);
+  const later = idOf(12);
   const own = idOf(13);
-  const known = { clusterIds: [first, second], memberIds: [], serialNumbers: ['0A'] };
-  const marks = marksOf([restoreRecordOf(own, known)], () => true);
-  const covers = (...dnsNames: string[]): boolean => isWithdrawn({ dnsNames }, marks, tableOf('a'));
-  t.ok(covers('a', `peer.${first}`), 'without an ID');
-  t.ok(covers('a', `PEER.${second}`, `peer.${first}`, memberIdName(REMOVED)));
-  t.ok(covers(`client.${first}`, memberIdName(REMOVED)));
-  t.ok(isWithdrawn({ dnsNames: [`client.${first}`], serialNumber: '0A' }, marks, tableOf('a')));
-  t.notOk(covers(`client.${first}`), "the administrator's");
-  t.notOk(covers('a', `peer.${own}`, `peer.${second}`, memberIdName(SUCCESSOR)));
-  t.notOk(covers(`client.${own}`, memberIdName(SUCCESSOR)));
-  t.notOk(covers(memberIdName(SUCCESSOR)));
+  const isOther = (...dnsNames: string[]): boolean => isOfOtherMachine({ dnsNames }, own);
+  t.ok(isOther('a', `PEER.${former}`), 'without an ID');
+  t.ok(isOther(`client.${later}`, memberIdName(REMOVED)));
+  t.ok(isOther('a', `peer.${later}`, `peer.${own}`, memberIdName(REMOVED)), 'restored from ours');
+  t.notOk(isOther('a', `peer.${own}`), 'without an ID');
+  t.notOk(isOther('a', `peer.${own}`, `peer.${former}`, memberIdName(SUCCESSOR)));
+  t.notOk(isOther(`client.${own}`, memberIdName(SUCCESSOR)));
+  t.notOk(isOther(`client.${former}`), "the administrator's");
+  t.notOk(isOther(memberIdName(SUCCESSOR)));
+  t.notOk(isOther(), "a user's");
   t.end();
 });
 

@@ -10,10 +10,10 @@
  * no crash between the two leaves a removed member with access. A member that heals removes its ID
  * without a record.
  *
- * A restore that keeps the CA withdraws all machines of the clusters that had it before. Its record
- * has the new cluster's ID, which no member has, so it counts at once.
+ * A restore that keeps the CA withdraws the earlier machines that it knows. Its record has the new
+ * cluster's ID, which no member has, so it counts at once. `isOfOtherMachine` covers the rest.
  *
- *   keelson-withdrawn:CLUSTER_ID:cluster=…,id=…,serial=…
+ *   keelson-withdrawn:CLUSTER_ID:id=…,serial=…
  */
 import type { CertifiedNames } from '../../../base/tls';
 import type { MemberTable } from '../../../raft/service';
@@ -34,8 +34,9 @@ export interface Withdrawal {
 
 /** The clusters whose CA a restored one has kept, and their machines as far as they are known. */
 export interface Predecessors {
+  /** The restored members name these too, for the clients that verify such a name. */
   readonly clusterIds: readonly string[];
-  /** For 0.10.0, which does not know the mark of a cluster. */
+  /** Their marks make API servers require a record of each token, and 0.10.0 reads them too. */
   readonly memberIds: readonly string[];
   /** The serial numbers of certificates that do not show that they are a machine's. */
   readonly serialNumbers: readonly string[];
@@ -68,7 +69,6 @@ export function recordOf(withdrawal: Withdrawal): string {
 /** The role with which the restored cluster `clusterId` begins. */
 export function restoreRecordOf(clusterId: string, predecessors: Predecessors): string {
   const marks = [
-    ...predecessors.clusterIds.map((id) => `cluster=${id}`),
     ...predecessors.memberIds.map((id) => `id=${id}`),
     ...predecessors.serialNumbers.map((serial) => `serial=${serial}`),
   ];
@@ -96,7 +96,6 @@ export function isWithdrawn(
 ): boolean {
   if (serialNumber !== undefined && marks.has(`serial=${serialNumber}`)) return true;
   const names = [...new Set(dnsNames.map((name) => name.toLowerCase()))];
-  if (isOfFormerMachine(names, marks)) return true;
   const remaining = [...members.values()].map(({ name }) => name.toLowerCase());
   const withdrawn = names.filter((name) => marks.has(`name=${name}`));
   const inUse = names.filter((name) => remaining.includes(name));
@@ -112,10 +111,13 @@ export function isWithdrawn(
   return withdrawn.length > 0 && namedMembers <= 1;
 }
 
-/** The restored members name the former clusters too, for their clients, but also their own. */
-function isOfFormerMachine(names: readonly string[], marks: ReadonlySet<string>): boolean {
-  const clusters = names.map((name) => CLUSTER_NAME.exec(name)).filter((match) => match !== null);
-  const isMachine = clusters.some(([, kind]) => kind === 'peer') || memberIdIn(names) !== undefined;
-  const isFormer = clusters.length > 0 && clusters.every(([, , id]) => marks.has(`cluster=${id}`));
-  return isMachine && isFormer;
+/**
+ * Whether a certificate is that of a machine of another cluster, to which a restore has given the
+ * same CA. A restored member also names the former clusters, so only the first name counts.
+ */
+export function isOfOtherMachine({ dnsNames }: Shown, clusterId: string): boolean {
+  const [, kind, id] =
+    dnsNames.map((name) => CLUSTER_NAME.exec(name.toLowerCase())).find(Boolean) ?? [];
+  const isMachine = kind === 'peer' || memberIdIn(dnsNames) !== undefined;
+  return isMachine && id !== undefined && id !== clusterId;
 }

@@ -4,7 +4,7 @@ import type { Logger } from '../../../base/ports/logger';
 import { NameMap, type AuthChange } from '../../auth';
 import { isStoreError } from '../../errors';
 import type { StateStore } from '../../state';
-import { isWithdrawn, marksOf, PREFIX, recordOf, type Shown } from './records';
+import { isOfOtherMachine, isWithdrawn, marksOf, PREFIX, recordOf, type Shown } from './records';
 
 /** What the holder of a withdrawn certificate is told. A WebSocket's close has 120 bytes for it. */
 export const WITHDRAWN =
@@ -17,6 +17,8 @@ interface WithdrawalParts {
   readonly logger: Logger;
   readonly state: { readonly current: Pick<StateStore, 'auth' | 'members'> };
   readonly changeAuth: (change: AuthChange) => Promise<unknown>;
+  /** If set, the only cluster whose machines are admitted. */
+  readonly onlyClusterId?: string | undefined;
 }
 
 /** One member's view of the withdrawn certificates. */
@@ -128,13 +130,17 @@ export class Withdrawals {
   }
 
   #rejects(shown: Shown): boolean {
-    const { state, clock, logger } = this.#parts;
-    if (this.#marks.size === 0 || !isWithdrawn(shown, this.#marks, state.current.members())) {
-      return false;
-    }
+    const { state, clock, logger, onlyClusterId } = this.#parts;
+    const isRemoved =
+      this.#marks.size > 0 && isWithdrawn(shown, this.#marks, state.current.members());
+    const isForeign = onlyClusterId !== undefined && isOfOtherMachine(shown, onlyClusterId);
+    if (!isRemoved && !isForeign) return false;
     if (clock.monotonicMs() - this.#loggedMs >= LOG_INTERVAL_MS) {
       this.#loggedMs = clock.monotonicMs();
-      logger.warn('rejected the certificate of a removed member', { names: shown.dnsNames.join() });
+      const message = isRemoved
+        ? 'rejected the certificate of a removed member'
+        : "rejected the certificate of another cluster's machine";
+      logger.warn(message, { names: shown.dnsNames.join() });
     }
     return true;
   }
