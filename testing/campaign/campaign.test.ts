@@ -7,6 +7,7 @@ import { packageRoot } from '../../base/node/package-info';
 import { OWN_FAULTS } from './faults/table';
 import { planOf } from './options';
 import { describeFailure } from './report';
+import { followBacklog } from './run/backlog';
 import { judgeRound, type JudgeOptions } from './run/judge';
 import { Timeline } from './run/timeline';
 import { drawSteps, formatStep, parseSteps, selectChoices } from './schedule';
@@ -111,6 +112,7 @@ function judge(passesAtMs: number, more: Partial<JudgeOptions> = {}) {
     check: async () => (clock.monotonicMs() >= passesAtMs ? undefined : 'not yet'),
     settleMs: 30_000,
     isLeaseLapsing: async () => false,
+    isCatchingUp: async () => false,
     clock,
     signal: new AbortController().signal,
     ...more,
@@ -121,9 +123,32 @@ t.test('a check fails only once the copies have had their time', async (t) => {
   t.equal(await judge(29_000), undefined);
   t.same(await judge(32_000), { kind: 'check', message: 'not yet' });
   t.match(await judge(1, { settleMs: 0 }), { kind: 'check' });
+  const isCatchingUp = async () => true;
+  t.equal(await judge(120_000, { isCatchingUp }), undefined, 'a backlog adds time');
+  t.match(await judge(135_000, { isCatchingUp }), { kind: 'check' });
   const isLeaseLapsing = async (sinceMs: number) => sinceMs < 60_000;
   t.equal(await judge(65_000, { isLeaseLapsing }), undefined, 'an abandoned lease adds its time');
   t.match(await judge(75_000, { isLeaseLapsing }), { kind: 'check' });
+});
+
+t.test('only a copy that writes further keys is working off a backlog', async (t) => {
+  const log: object[] = [];
+  const side = {
+    position: async () => log.length,
+    requests: async (after: number) => log.slice(after),
+    holders: async () => [{ isOwnKey: (key: string) => key.startsWith('/lock/') }],
+  };
+  const isCatchingUp = followBacklog([side as never], ['copy-1']);
+  const after = (key: string, client = 'copy-1') => {
+    log.push({ id: log.length + 1, client, key, hasWritten: true });
+    return isCatchingUp();
+  };
+  t.notOk(await after('/before'));
+  t.ok(await after('/jobs/1'));
+  t.notOk(await after('/jobs/1'));
+  t.notOk(await after('/lock/7'));
+  t.notOk(await after('/jobs/2', 'test'));
+  t.ok(await after('/jobs/2'));
 });
 
 t.test('a check that ends only at its signal has not passed', async (t) => {

@@ -19,6 +19,8 @@ export interface JudgeOptions {
   readonly settleMs: number;
   /** Whether a lease that has been silent for this long is still to expire. */
   readonly isLeaseLapsing: (sinceMs: number) => Promise<boolean>;
+  /** Whether the copies have got on with what the load left them, since the last call. */
+  readonly isCatchingUp: () => Promise<boolean>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
@@ -26,6 +28,8 @@ export interface JudgeOptions {
 const RETRY_MS = { first: 100, most: 1000 };
 /** One call of the check may take this much longer than `settleMs`. */
 const CHECK_EXTRA_MS = 60_000;
+/** Copies that work off a backlog get up to this many times `settleMs`. */
+const CATCH_UP_FACTOR = 4;
 
 /**
  * The first finding about a copy. The API's other kinds are left out: copies that share work, and
@@ -53,7 +57,7 @@ function clientsOf(
 
 /**
  * Repeats the check until it passes, since the copies may take a while to recover. A correct
- * program may also have to wait for a lease that was abandoned during a fault.
+ * program may also have a backlog, or have to wait for a lease that was abandoned during a fault.
  */
 export async function judgeRound(options: JudgeOptions): Promise<Verdict | undefined> {
   const { clock, settleMs, signal } = options;
@@ -74,7 +78,8 @@ export async function judgeRound(options: JudgeOptions): Promise<Verdict | undef
     if (failure === undefined) return undefined;
     const nowMs = clock.monotonicMs();
     const isLate = nowMs > deadlineMs - settleMs / 3;
-    if (settleMs > 0 && isLate && (await options.isLeaseLapsing(nowMs - startMs))) {
+    const isBusy = (await options.isCatchingUp()) && nowMs - startMs < CATCH_UP_FACTOR * settleMs;
+    if (settleMs > 0 && isLate && (isBusy || (await options.isLeaseLapsing(nowMs - startMs)))) {
       deadlineMs = nowMs + settleMs / 3;
     }
     if (nowMs >= deadlineMs && (attempt > 0 || settleMs === 0)) {

@@ -8,6 +8,7 @@ import { seconds, type CampaignFault, type Scene } from '../faults/scene';
 import type { Plan } from '../options';
 import { formatStep, type Step } from '../schedule';
 import type { Traffic } from '../traffic/traffic';
+import { followBacklog } from './backlog';
 import { findMistake, judgeRound, type JudgeOptions, type Verdict } from './judge';
 import { isLeaseLapsing } from './leases';
 import { Load } from './load';
@@ -244,6 +245,8 @@ export class Run {
       check: async (signal) => check && stage.tasks.run('check', check, signal),
       settleMs,
       isLeaseLapsing: (sinceMs) => isLeaseLapsing(stage.store, sinceMs),
+      // Without a load there is no backlog, and copies may write new keys for ever.
+      isCatchingUp: followBacklog(plan.load ? [...this.#sides] : [], stage.copies.names),
       clock,
       signal: stage.signal,
     };
