@@ -3,15 +3,14 @@
  * objects in their stored version and never calls a conversion webhook.
  */
 import { groupResourceName } from '../../machinery/object';
-import { badRequest, isApiError, quoted } from '../../machinery/status';
+import { badRequest, quoted } from '../../machinery/status';
 import type { ResourceDefinition } from '../../registry';
 import { nameOfPath, namespaceOfPath, type KvResource } from '../../storage';
 import type { ControlDependencies } from '../dependencies';
 import { requiredQuery } from '../query';
-import { resolveResource, resourcesNamed } from '../resource-names';
+import { resolveResource } from '../resource-names';
 import type { ControlRequest } from '../route';
 import type { ObjectRef } from './contract';
-import { RemovedResources, type RemovedResource } from './removed-resources';
 import type { StoredKey } from './revisions';
 
 /** Where an object is, or would be, stored. */
@@ -42,18 +41,14 @@ export function pathSegment(what: string, text: string): string {
   return text;
 }
 
-const CRDS = { group: 'apiextensions.k8s.io', resource: 'customresourcedefinitions' };
-
 /** The stored resources of one API server. Follows CRDs as they come and go. */
 export class Catalog {
   readonly #dependencies: ControlDependencies;
-  readonly #removed: RemovedResources;
   #definitions: readonly ResourceDefinition[] = [];
   #bySegment = new Map<string, KvResource>();
 
   constructor(dependencies: ControlDependencies) {
     this.#dependencies = dependencies;
-    this.#removed = new RemovedResources(dependencies.storages.uncachedOf(CRDS).parts);
   }
 
   all(): KvResource[] {
@@ -64,29 +59,8 @@ export class Catalog {
     return this.#current().get(keySegment ?? '');
   }
 
-  /** The resources whose CRD is gone, and whose objects may still have a history. */
-  async removed(signal: AbortSignal): Promise<readonly KvResource[]> {
-    const removed = await this.#removed.all(signal);
-    return removed.filter((it) => !this.ofSegment(it.keySegment)).map((it) => this.#open(it));
-  }
-
-  /** Resolves a name as users type it; a 400 unless keelson stores that resource, or did. */
+  /** Resolves a name as users type it; a 400 unless keelson stores that resource. */
   async named(text: string, signal: AbortSignal): Promise<KvResource> {
-    try {
-      return await this.#served(text, signal);
-    } catch (error) {
-      if (!isApiError(error) || error.code !== 400) throw error;
-      const [removed] = resourcesNamed(await this.#removed.all(signal), text);
-      if (removed === undefined) throw error;
-      return this.#open(removed);
-    }
-  }
-
-  #open(removed: RemovedResource): KvResource {
-    return this.#dependencies.storages.uncached(removed, []).parts;
-  }
-
-  async #served(text: string, signal: AbortSignal): Promise<KvResource> {
     const [{ group, resource }] = await resolveResource(this.#dependencies, text, signal);
     const definition = this.#dependencies.resources
       .served()

@@ -176,7 +176,6 @@ function lineOf(pending: PendingChange, authors: WriteAuthors): Change {
   return {
     ...change,
     timeMs: change.author === undefined ? (pending.seenMs ?? change.timeMs) : change.timeMs,
-    tooLarge: pending.isTooLarge === true || undefined,
     problem: pending.isTooLarge === true ? 'too large for the change stream' : change.problem,
   };
 }

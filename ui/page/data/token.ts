@@ -6,12 +6,10 @@ const STORAGE_KEY = 'keelson-token';
 let unsavedToken = '';
 
 /** Moves the token out of the URL, so that bookmarks and screenshots do not contain it. */
-export function adoptToken(event?: HashChangeEvent): void {
+export function adoptToken(): void {
   const token = /^#token=([\w.~-]+)/.exec(location.hash)?.[1];
   if (token === undefined) return;
-  // The tab may show a copied link, which has only waited for the token.
-  const { hash } = new URL(event?.oldURL ?? location.origin);
-  history.replaceState(null, '', hash || '#/');
+  history.replaceState(null, '', '#/changes');
   try {
     localStorage.setItem(STORAGE_KEY, token);
   } catch {
