@@ -41,7 +41,8 @@ export class ProposalQueue {
       bytes: data.length,
     });
     if (this.#bytes > 0 && this.#bytes + data.length > this.#bytesMax) {
-      return onOffered(dropped('too many pending WAL writes'));
+      onOffered(dropped('too many pending WAL writes'));
+      return;
     }
     let group = this.#groups.at(-1);
     const isFull =

@@ -169,9 +169,9 @@ export class RaftNode {
   offer(data: Uint8Array, onOffered: OnOffered): void {
     const { isLeader } = this.#leadership.current;
     const refusal = this.#state === 'running' ? this.#disk.refusal(isLeader) : stopped();
-    if (refusal !== undefined) return onOffered(refusal);
-    this.#proposals.add(data, onOffered);
-    if (!this.#options.wal.isSyncing) this.#scheduleTurn();
+    if (refusal !== undefined) onOffered(refusal);
+    else this.#proposals.add(data, onOffered);
+    if (refusal === undefined && !this.#options.wal.isSyncing) this.#scheduleTurn();
   }
 
   /**

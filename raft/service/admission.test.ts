@@ -37,7 +37,10 @@ function model({ perSecond = 100 } = {}) {
     proposer: {
       offer: (data, onOffered) => {
         const { counter } = data as unknown as { counter: number };
-        if (cluster.refusal) return onOffered(cluster.refusal);
+        if (cluster.refusal) {
+          onOffered(cluster.refusal);
+          return;
+        }
         if (!cluster.isLosing)
           log.push({ counter, dueMs: clock.monotonicMs() + cluster.latencyMs });
         cluster.logMax = Math.max(cluster.logMax, log.length);

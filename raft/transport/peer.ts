@@ -242,7 +242,10 @@ export class Peer {
   }
 
   #sendFrames(link: Link, messages: readonly Message[], encoder: TurnEncoder): void {
-    if (messages.length === 1) return this.#sendFrame(link, messages, encoder);
+    if (messages.length === 1) {
+      this.#sendFrame(link, messages, encoder);
+      return;
+    }
     let frame: Message[] = [];
     let bytes = 0;
     for (const message of messages) {

@@ -25,8 +25,14 @@ const toOther = (messages: Message[]) =>
 
 t.test('a second peer gets the bytes that it would get alone (N4)', (t) => {
   const batches = [
-    ...[{}, { term: 4 }, { prevIndex: 6 }, { prevTerm: 1 }, { commitIndex: 7 }],
-    ...[{ entries: [] }, { entries: [entry(2)] }, { entries: [...entries, entry(2)] }],
+    {},
+    { term: 4 },
+    { prevIndex: 6 },
+    { prevTerm: 1 },
+    { commitIndex: 7 },
+    { entries: [] },
+    { entries: [entry(2)] },
+    { entries: [...entries, entry(2)] },
   ].map((change) => batch({ ...APPEND, ...change }));
   for (const change of [{}, { commitIndex: 5 }, { readBatch: 5 }, { isQuiet: true }]) {
     batches.push(batch({ ...HEARTBEAT, ...change }), batch({ ...HEARTBEAT, ...change }, APPEND));

@@ -11,8 +11,8 @@ export {
   recordCrc,
 } from './checked-record';
 export { ChangeCursor, decodeChange } from './change-cursor';
-export { encodeChange, subsOf, type ChangePosition } from './change-record';
-export type { StoredChange, StoredDelete, StoredPut, StoredRangeDelete } from './change-record';
+export { encodeChange, subsOf } from './change-record';
+export type { StoredChange, StoredPut } from './change-record';
 export { ChangeSequence, cutOf, type HistoryStart } from './change-sequence';
 export { HISTORY_ENTRY_BYTES, type RecordName } from './key-index/history-queue';
 export { RecordNames, type IndexReader, type Version } from './key-index/index-reader';

@@ -42,7 +42,8 @@ t.test('S56 a position gives its own record or none, and a removed one is nowher
       const kind = random.below(10);
       if (old === undefined || kind < 3) {
         // These differ only in their high bits, or in their subs.
-        const [main, sub] = [2 + (step >> 2) + 2 ** 32 * (step & 1), step & 2];
+        const main = 2 + (step >> 2) + 2 ** 32 * (step & 1);
+        const sub = step & 2;
         const text = `<${step}>`.padEnd(random.below(120), '.');
         known.push({ main, sub, text });
         add(cache, 'written', main, text, sub);

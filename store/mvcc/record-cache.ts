@@ -152,7 +152,10 @@ export class RecordCache {
     const size = HEADER_BYTES + aligned(to - from);
     if (this.#slabsMax <= 0) return;
     // A larger one could leave much of a slab empty.
-    if (size > this.#slabBytes / 4) return mark('record too large for the cache');
+    if (size > this.#slabBytes / 4) {
+      mark('record too large for the cache');
+      return;
+    }
     let slab = queue.at(-1);
     if (slab === undefined || slab.used + size > this.#slabBytes) {
       slab = this.#emptySlab();

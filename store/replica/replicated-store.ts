@@ -341,7 +341,7 @@ export class ReplicatedStore implements ServedStore {
       await abortable(reads.confirm(), signal);
     }
     trace?.enter('read');
-    return await abortable(this.#options.checked(read(state.current)), signal);
+    return abortable(this.#options.checked(read(state.current)), signal);
   }
 }
 

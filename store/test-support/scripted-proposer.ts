@@ -21,7 +21,10 @@ export class ScriptedProposer implements Proposer {
   }
 
   offer(data: Uint8Array, onOffered: OnOffered): void {
-    if (this.refusal !== undefined) return onOffered(this.refusal);
+    if (this.refusal !== undefined) {
+      onOffered(this.refusal);
+      return;
+    }
     const { term, start } = decodeFencedProposal(data);
     this.proposed.push({ term, command: decodeCommand(data, start) });
     onOffered(undefined);

@@ -35,7 +35,7 @@ function noValueTwice({ directory }: { directory: string }): void {
 const failureOf = (campaign: Promise<unknown>) =>
   campaign.then(
     () => assert.fail('The campaign passed'),
-    (error: Error & { result: CampaignResult }) => error,
+    (error: unknown) => error as Error & { result: CampaignResult },
   );
 
 t.test('the command finds a missing fence without a check, and shrinks it', async (t) => {

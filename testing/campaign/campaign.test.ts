@@ -33,7 +33,7 @@ function hurriedClock() {
   return { monotonicMs: () => nowMs, wallMs: () => nowMs, after };
 }
 
-t.test('a seed fixes the schedule, and each pass has every aimed fault', async (t) => {
+t.test('a seed fixes the schedule, and each pass has every aimed fault', (t) => {
   const aimed = namesOf(OWN_FAULTS.filter(({ group }) => group === 'aimed'));
   const pass = aimed.length + 2;
   t.same(draw('a', 100), draw('a', 100));
@@ -47,9 +47,10 @@ t.test('a seed fixes the schedule, and each pass has every aimed fault', async (
   }
   t.equal(new Set(namesOf(steps)).size, aimed.length + 5 + 4, 'the others come in turn');
   t.same(new Set(namesOf(draw('a', 9, CLUSTER.slice(0, 1)))), new Set(['kill-leader']));
+  t.end();
 });
 
-t.test('a scenario names faults and groups, or leaves them out', async (t) => {
+t.test('a scenario names faults and groups, or leaves them out', (t) => {
   t.same(namesOf(selectChoices(ALL, ['links', '-flap', 'kill-copy'])), [
     'kill-copy',
     'kill-leader',
@@ -59,14 +60,16 @@ t.test('a scenario names faults and groups, or leaves them out', async (t) => {
   t.same(selectChoices(ALL, ['-aimed', '-copies']), CLUSTER);
   t.throws(() => selectChoices(ALL, ['-splitt']), /"splitt"\. Did you mean "split"\?/);
   t.throws(() => selectChoices(ALL, ['flap', '-links']), /leaves no fault/);
+  t.end();
 });
 
-t.test('a printed schedule reads back, also without its numbers', async (t) => {
+t.test('a printed schedule reads back, also without its numbers', (t) => {
   const steps = draw('a', 30);
   t.same(parseSteps(steps.map(formatStep), ALL), steps);
   t.same(parseSteps(['flap', 'split'], ALL).map(formatStep), ['flap:1', 'split:2']);
   t.throws(() => parseSteps(['flap:x'], ALL), /Unknown fault "flap:x"/);
   t.throws(() => parseSteps(['links'], ALL), /Unknown fault "links"/);
+  t.end();
 });
 
 t.test('shrinking finds the faults that are needed, in few runs', async (t) => {
@@ -76,7 +79,8 @@ t.test('shrinking finds the faults that are needed, in few runs', async (t) => {
     shrink({
       rounds,
       isOver,
-      fails: async (tried) => needed.every((n) => tried.some(({ number }) => number === n)),
+      fails: (tried) =>
+        Promise.resolve(needed.every((n) => tried.some(({ number }) => number === n))),
     });
   t.same(await shrinkTo([12]), { steps: [steps[11]], isReproduced: true, runs: 1 });
   t.match(await shrinkTo([10]), { steps: [steps[9]], runs: 3 });
@@ -85,14 +89,16 @@ t.test('shrinking finds the faults that are needed, in few runs', async (t) => {
   t.same(await shrinkTo([12], () => true), { steps, isReproduced: false, runs: 0 });
 });
 
-t.test('writes are sorted into kinds by what their keys share', async (t) => {
+t.test('writes are sorted into kinds by what their keys share', (t) => {
   const keys = ['/jobs/17/state', '/jobs/a4', 'job-7', '/svc/ada'];
   t.same(keys.map(prefixOf), ['/jobs/', '/jobs/', 'job-', '/svc/']);
   const keyOf = (id: number) =>
     id === 50 ? '/rare/1' : [`/jobs/${id}`, '/jobs/total', `/accounts/${id % 4}`][id % 3]!;
   const writes = Array.from({ length: 101 }, (_, id) => {
     const key = keyOf(id);
-    const [client, operation, isBlind] = ['copy-1', 'put', key.startsWith('/jobs/')];
+    const client = 'copy-1';
+    const operation = 'put';
+    const isBlind = key.startsWith('/jobs/');
     return { id, timeMs: id * 100, client, key, operation, hasWritten: true, isBlind };
   });
   t.same(writeKinds(writes, familiesOf(writes, prefixOf)), [
@@ -101,18 +107,19 @@ t.test('writes are sorted into kinds by what their keys share', async (t) => {
     { operation: 'put', family: '/jobs/total', patienceMs: 1000, risk: 2 },
     { operation: 'put', family: '/rare/', patienceMs: 6000, risk: 0 },
   ]);
+  t.end();
 });
 
 function judge(passesAtMs: number, more: Partial<JudgeOptions> = {}) {
   const clock = more.clock ?? hurriedClock();
   return judgeRound({
-    cluster: { findings: async () => [] },
+    cluster: { findings: () => Promise.resolve([]) },
     copies: ['copy-1'],
     allowFindings: [],
-    check: async () => (clock.monotonicMs() >= passesAtMs ? undefined : 'not yet'),
+    check: () => Promise.resolve(clock.monotonicMs() >= passesAtMs ? undefined : 'not yet'),
     settleMs: 30_000,
-    isLeaseLapsing: async () => false,
-    isCatchingUp: async () => false,
+    isLeaseLapsing: () => Promise.resolve(false),
+    isCatchingUp: () => Promise.resolve(false),
     clock,
     signal: new AbortController().signal,
     ...more,
@@ -123,10 +130,10 @@ t.test('a check fails only once the copies have had their time', async (t) => {
   t.equal(await judge(29_000), undefined);
   t.same(await judge(32_000), { kind: 'check', message: 'not yet' });
   t.match(await judge(1, { settleMs: 0 }), { kind: 'check' });
-  const isCatchingUp = async () => true;
+  const isCatchingUp = () => Promise.resolve(true);
   t.equal(await judge(120_000, { isCatchingUp }), undefined, 'a backlog adds time');
   t.match(await judge(135_000, { isCatchingUp }), { kind: 'check' });
-  const isLeaseLapsing = async (sinceMs: number) => sinceMs < 60_000;
+  const isLeaseLapsing = (sinceMs: number) => Promise.resolve(sinceMs < 60_000);
   t.equal(await judge(65_000, { isLeaseLapsing }), undefined, 'an abandoned lease adds its time');
   t.match(await judge(75_000, { isLeaseLapsing }), { kind: 'check' });
 });
@@ -134,9 +141,9 @@ t.test('a check fails only once the copies have had their time', async (t) => {
 t.test('only a copy that writes further keys is working off a backlog', async (t) => {
   const log: object[] = [];
   const side = {
-    position: async () => log.length,
-    requests: async (after: number) => log.slice(after),
-    holders: async () => [{ isOwnKey: (key: string) => key.startsWith('/lock/') }],
+    position: () => Promise.resolve(log.length),
+    requests: (after: number) => Promise.resolve(log.slice(after)),
+    holders: () => Promise.resolve([{ isOwnKey: (key: string) => key.startsWith('/lock/') }]),
   };
   const isCatchingUp = followBacklog([side as never], ['copy-1']);
   const after = (key: string, client = 'copy-1') => {
@@ -165,7 +172,7 @@ t.test('a finding fails a round if it is about a copy, and not allowed', async (
     remedy: 'R',
   };
   const judgeWith = (found: object, more = {}) =>
-    judge(0, { cluster: { findings: async () => [found as never] }, ...more });
+    judge(0, { cluster: { findings: () => Promise.resolve([found as never]) }, ...more });
   t.same(await judgeWith(finding), { kind: 'watch-gap', message: 'M\n  E\nR' });
   t.equal(await judgeWith(finding, { allowFindings: ['watch-gap'] }), undefined);
   t.equal(await judgeWith({ ...finding, client: 'test' }), undefined);
@@ -174,7 +181,7 @@ t.test('a finding fails a round if it is about a copy, and not allowed', async (
   t.equal(await judgeWith({ ...ofApi, kind: 'hot-loop' }), undefined);
 });
 
-t.test("a report shows a program's output as text, and only a little of it", async (t) => {
+t.test("a report shows a program's output as text, and only a little of it", (t) => {
   const written: string[] = [];
   const timeline = new Timeline({ clock: hurriedClock(), write: (line) => written.push(line) });
   timeline.event('fault', 'earlier');
@@ -188,9 +195,10 @@ t.test("a report shows a program's output as text, and only a little of it", asy
   t.match(text, '… 992 more in timeline.log');
   t.ok(text.length < 2500);
   t.equal(written.length, 1002);
+  t.end();
 });
 
-t.test('options that would test nothing, or something else, are rejected', async (t) => {
+t.test('options that would test nothing, or something else, are rejected', (t) => {
   const rejected = [
     [{ command: 'node a.js' }, /"command" must be an array of a program/],
     [{ check: './check.sh' }, /"check" must be a function, or an array/],
@@ -207,12 +215,14 @@ t.test('options that would test nothing, or something else, are rejected', async
     t.throws(() => planOf({ command: ['a'], ...(options as object) }), message);
   }
   t.match(planOf({ command: ['a'], copies: 32, cluster: { apiservers: 0 } }), { minutes: 2 });
+  t.end();
 });
 
-t.test('the manual quotes the example as it is', async (t) => {
+t.test('the manual quotes the example as it is', (t) => {
   const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');
   const example = ['payouts.mjs', 'payouts.test.mjs'].map((f) => read(`examples/campaign/${f}`));
   const blocks = [...read('docs/fault-tests.md').matchAll(/^```mjs\n([^]*?)^```/gm)];
   t.equal(blocks.length, 4);
   for (const [, code = ''] of blocks) t.ok(example.join().includes(code), code.slice(0, 40));
+  t.end();
 });

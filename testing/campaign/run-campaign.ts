@@ -14,6 +14,7 @@ export interface StoreCampaignOptions extends Omit<CampaignOptions<StoreCluster>
  * {@link CampaignResult} as `result`. Either way no process is left. See docs/fault-tests.md.
  */
 export async function runCampaign(options: StoreCampaignOptions): Promise<CampaignResult>;
+// eslint-disable-next-line @typescript-eslint/unified-signatures -- it types the callbacks
 export async function runCampaign(options: CampaignOptions): Promise<CampaignResult>;
 export async function runCampaign(
   options: CampaignOptions | StoreCampaignOptions,

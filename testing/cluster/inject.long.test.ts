@@ -113,7 +113,7 @@ const full: Effect = async (_, { members: [name = ''] }) => {
     client.optimisticPut(utf8('/full'), utf8(''), 0 as Revision);
   await pollUntil(async () => {
     await write(500_000);
-    const code = await ask(name, put).catch((error: { code: string }) => error.code);
+    const code = await ask(name, put).catch((error: unknown) => (error as { code: string }).code);
     return code === 'RAFT_NO_SPACE';
   });
 };
@@ -255,10 +255,8 @@ t.test('each fault has a case', async (t) => {
 t.test('undoing a fault leaves the others, and what kill and pause did', async (t) => {
   const { leader, follower: member } = await look();
   const killed = await cluster.inject('kill', { member });
-  const [stopped, frozen] = [
-    await cluster.inject('stop', { member }),
-    await cluster.inject('pause', { member }),
-  ];
+  const stopped = await cluster.inject('stop', { member });
+  const frozen = await cluster.inject('pause', { member });
   await killed.undo();
   await killed.undo();
   t.notOk(pids().has(member), 'a second fault keeps it down');

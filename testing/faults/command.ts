@@ -1,6 +1,6 @@
 /** Runs keelson's CLI commands to completion, as an operator would. */
-import { execFile } from 'node:child_process';
 import { builtPath } from '../../base/node/package-info';
+import { runToEnd } from '../../base/node/process/child-process';
 
 const TIMEOUT_MS = 30_000;
 /** Timeout for commands that read a whole state, possibly several at once. */
@@ -16,22 +16,12 @@ interface Limits {
 }
 
 /** Runs a command. Resolves with its output, or rejects with its error message. */
-export function runKeelson(args: readonly string[], limits: Limits = {}): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const command = [builtPath('bin/keelson.ts'), ...args];
-    execFile(
-      process.execPath,
-      command,
-      { timeout: TIMEOUT_MS, ...limits },
-      (error, stdout, stderr) => {
-        if (error === null) resolve(stdout);
-        else {
-          const said = `${stdout}${stderr}`.trim() || error.message;
-          reject(new Error(`keelson ${args.join(' ')}: ${said}`));
-        }
-      },
-    );
-  });
+export async function runKeelson(args: readonly string[], limits: Limits = {}): Promise<string> {
+  const { timeout: timeoutMs = TIMEOUT_MS, signal } = limits;
+  const command = [builtPath('bin/keelson.ts'), ...args];
+  const { stdout, complaint } = await runToEnd(process.execPath, command, { timeoutMs, signal });
+  if (complaint === undefined) return stdout;
+  throw new Error(`keelson ${args.join(' ')}: ${`${stdout}${complaint}`.trim()}`);
 }
 
 /** Retries a command for up to `RETRY_TIMEOUT_MS`, since other faults may block it. */

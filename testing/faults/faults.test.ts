@@ -32,8 +32,9 @@ function verdict(name: string, options: InjectOptions = {}, cluster = membersOf(
   }
 }
 
-t.test('a request names a fault, and only options and members that suit it', async (t) => {
-  const [replica, apiserver] = [{ member: 'replica-1' }, { member: 'apiserver-1' }];
+t.test('a request names a fault, and only options and members that suit it', (t) => {
+  const replica = { member: 'replica-1' };
+  const apiserver = { member: 'apiserver-1' };
   t.match(verdict('slow-dsk'), `unknown fault 'slow-dsk'. Did you mean "slow-disk"?`);
   t.match(verdict('meteor'), "unknown fault 'meteor'. injectable() lists all.");
   t.match(verdict('kill-leader', replica), 'To choose the member, inject "kill".');
@@ -43,9 +44,10 @@ t.test('a request names a fault, and only options and members that suit it', asy
   t.equal(verdict('slow-disk', { ...replica, ms: 1, seed: 1 }), 'ok');
   t.equal(verdict('kill-apiserver', apiserver), 'ok');
   t.same([verdict('kill', replica), verdict('kill', apiserver)], ['ok', 'ok']);
+  t.end();
 });
 
-t.test('a fault says what the cluster or the machine lacks', async (t) => {
+t.test('a fault says what the cluster or the machine lacks', (t) => {
   t.match(verdict('isolate-apiserver', {}, membersOf(3, 0)), 'it needs an API server');
   t.equal(verdict('isolate', {}, membersOf(2, 0)), 'ok');
   t.match(verdict('isolate', {}, membersOf(1, 1)), 'it needs at least 2 replicas');
@@ -55,9 +57,10 @@ t.test('a fault says what the cluster or the machine lacks', async (t) => {
   t.intercept(process, 'env', { value: { PATH: t.testdir() } });
   t.match(verdict('full-disk'), /Cannot inject "full-disk": it needs (a C compiler|Linux)/);
   t.equal(verdict('slow-disk'), 'ok');
+  t.end();
 });
 
-t.test('a given member comes before those that the seed draws', async (t) => {
+t.test('a given member comes before those that the seed draws', (t) => {
   const scene = (given: InjectOptions, seed: number): Scene =>
     ({ cluster: membersOf(5, 1), given, random: new SeededRandom(`${seed}`) }) as unknown as Scene;
   const seeds = [1, 2, 3, 4, 5, 6];
@@ -67,9 +70,10 @@ t.test('a given member comes before those that the seed draws', async (t) => {
     const line = lineUp(scene({ member: 'replica-4' }, seed));
     t.same([line[0], line.length, new Set(line).size], ['replica-4', 5, 5]);
   }
+  t.end();
 });
 
-t.test('conditions add up, and each is lifted by itself', async (t) => {
+t.test('conditions add up, and each is lifted by itself', (t) => {
   const layers = new Layers<Partial<typeof SOUND>>();
   const change = { syncDelayMs: 10, clockOffsetMs: -5 };
   const first = layers.add(['a', 'b'], change);
@@ -80,9 +84,10 @@ t.test('conditions add up, and each is lifted by itself', async (t) => {
   t.same(combined(layers.of('a')), { ...SOUND, ...change });
   second();
   t.same([combined(layers.of('a')), combined(layers.of('b'))], [SOUND, SOUND]);
+  t.end();
 });
 
-t.test('two processes are connected only while no cut holds either direction', async (t) => {
+t.test('two processes are connected only while no cut holds either direction', (t) => {
   const cuts = new Cuts({ impose: () => () => undefined });
   const both = cuts.add(bothWays(['a'], ['b', 'c']));
   const one = cuts.add([{ from: 'b', to: 'a' }]);
@@ -92,6 +97,7 @@ t.test('two processes are connected only while no cut holds either direction', a
   t.ok(cuts.areConnected('a', 'c'));
   one();
   t.ok(cuts.areConnected('a', 'b'));
+  t.end();
 });
 
 t.test('a process runs again only when its last hold is lifted', async (t) => {
@@ -102,7 +108,8 @@ t.test('a process runs again only when its last hold is lifted', async (t) => {
   ]);
   const child = Object.fromEntries(methods) as SupervisedChild;
   const holds = new Holds((name) => (name === 'a' ? child : undefined));
-  const [first, second] = [holds.pause('a'), holds.pause('a')];
+  const first = holds.pause('a');
+  const second = holds.pause('a');
   first();
   const killed = await holds.takeDown(['a', 'removed'], 'SIGKILL');
   t.same(calls.splice(0), ['pause', 'pause', 'kill']);

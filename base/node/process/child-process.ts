@@ -52,7 +52,7 @@ export function spawnSync(
   return withoutStoreFiles(program, args, options, (safe) => node.spawnSync(program, args, safe));
 }
 
-interface RunOptions extends Pick<node.SpawnOptions, 'cwd' | 'env'> {
+interface RunOptions extends Pick<node.SpawnOptions, 'cwd' | 'env' | 'signal'> {
   readonly input?: string;
   readonly timeoutMs?: number;
 }
@@ -65,8 +65,8 @@ export interface ProgramResult {
 }
 
 /**
- * Runs a program to its end, and rejects only if it cannot start. This replaces `execFile` of
- * Node.js, which takes no `stdio`.
+ * Runs a program to its end, and rejects only if it cannot start or is aborted. This replaces
+ * `execFile` of Node.js, which takes no `stdio`.
  */
 export async function runToEnd(
   program: string,

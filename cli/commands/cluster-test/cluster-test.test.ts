@@ -84,10 +84,11 @@ t.test('flags of the other form, and an empty check, are rejected', async (t) =>
   }
 });
 
-t.test('the command for a replay keeps the other flags, and quotes them', async (t) => {
+t.test('the command for a replay keeps the other flags, and quotes them', (t) => {
   const options = ['--minutes', '5', '--seed=a', '--check', 'test $(x) = 1', '--no-tls', '--'];
   t.equal(
     replayCommand(options, ['./a b', '--seed'], 'a', [{ name: 'flap', number: 7 }]),
     "keelson cluster-test --seed a --replay flap:7 --check 'test $(x) = 1' --no-tls -- './a b' --seed",
   );
+  t.end();
 });

@@ -47,28 +47,6 @@ const ANY_KEY = Uint8Array.of(0);
 
 /** Implements the `KV` service on a member's store. */
 export function kvCalls(member: ServedMember, access: Access): readonly Implementation[] {
-  const slots = new ReadSlots();
-  const sourceOf = (
-    call: Call<never>,
-    { key, rangeEnd }: Of<typeof RangeRequest>,
-    needsPairs = false,
-  ): RangeSource => {
-    const { trace } = call;
-    if (trace !== undefined) trace.range = toKeyRange(key, rangeEnd);
-    const catchUp = (): Promise<unknown> => {
-      trace?.enter('readIndex');
-      // The cheapest linearizable read. `currentRevision` would not fail under a CORRUPT alarm.
-      return member.store.get(ANY_KEY);
-    };
-    return {
-      store: access.untappedStoreOf(call),
-      catchUp,
-      memory: call.memory,
-      slots,
-      call,
-      needsPairs,
-    };
-  };
   const run = <T>(
     call: Call<never>,
     txn: Txn,
@@ -84,22 +62,7 @@ export function kvCalls(member: ServedMember, access: Access): readonly Implemen
     }, rejectLargeAnswer);
   };
   return [
-    onUnary(KV.range, (request, call) => {
-      const operation = toRangeOperation(request);
-      const tap = access.tapOf(call);
-      const source = sourceOf(call, request, tap !== undefined);
-      const read = (): Promise<RangeAnswer> => readRange(source, operation, request.serializable);
-      const found = tap?.read(operation, read) ?? read();
-      return found.then(({ revision, keyValues: kvs, more, count, encoded }) => {
-        const response = { header: headerOf(member, revision), kvs, more, count };
-        return encoded === undefined ? response : withEncodedPairs(response, encoded);
-      });
-    }),
-    onServerStream(KV.rangeStream, (request, call) => {
-      const stream = streamRange.bind(undefined, member, sourceOf(call, request), request);
-      const tap = access.tapOf(call);
-      return tap === undefined ? stream() : tappedStream(tap, toRangeOperation(request), stream);
-    }),
+    ...rangeCalls(member, access),
     onUnary(KV.put, (request, call) =>
       run(call, txnOf(toPut(request)), ({ revision, results }) => {
         const { previous } = results[0] as Answer<'put'>;
@@ -124,6 +87,49 @@ export function kvCalls(member: ServedMember, access: Access): readonly Implemen
       const wanted = Math.max(0, request.revision) as Revision;
       const { revision } = await access.storeOf(call).compact(wanted, { trace: call.trace });
       return { header: headerOf(member, revision) };
+    }),
+  ];
+}
+
+function rangeCalls(member: ServedMember, access: Access): readonly Implementation[] {
+  const slots = new ReadSlots();
+  const sourceOf = (
+    call: Call<never>,
+    { key, rangeEnd }: Of<typeof RangeRequest>,
+    needsPairs = false,
+  ): RangeSource => {
+    const { trace } = call;
+    if (trace !== undefined) trace.range = toKeyRange(key, rangeEnd);
+    const catchUp = (): Promise<unknown> => {
+      trace?.enter('readIndex');
+      // The cheapest linearizable read. `currentRevision` would not fail under a CORRUPT alarm.
+      return member.store.get(ANY_KEY);
+    };
+    return {
+      store: access.untappedStoreOf(call),
+      catchUp,
+      memory: call.memory,
+      slots,
+      call,
+      needsPairs,
+    };
+  };
+  return [
+    onUnary(KV.range, (request, call) => {
+      const operation = toRangeOperation(request);
+      const tap = access.tapOf(call);
+      const source = sourceOf(call, request, tap !== undefined);
+      const read = (): Promise<RangeAnswer> => readRange(source, operation, request.serializable);
+      const found = tap?.read(operation, read) ?? read();
+      return found.then(({ revision, keyValues: kvs, more, count, encoded }) => {
+        const response = { header: headerOf(member, revision), kvs, more, count };
+        return encoded === undefined ? response : withEncodedPairs(response, encoded);
+      });
+    }),
+    onServerStream(KV.rangeStream, (request, call) => {
+      const stream = streamRange.bind(undefined, member, sourceOf(call, request), request);
+      const tap = access.tapOf(call);
+      return tap === undefined ? stream() : tappedStream(tap, toRangeOperation(request), stream);
     }),
   ];
 }

@@ -127,7 +127,7 @@ export class StateExport {
     const later = { main: cut + 1, sub: 0, through: revision, isByKey: true };
     const scans = [scanVisible(source, cut, take, skipped), scanChanges(source, later, take)];
     for (const scan of [this.#tables(), ...scans]) {
-      for await (const _ of scan) {
+      for await (const _step of scan) {
         this.#checkOpen();
         yield* pieces.takeFull();
         if (skippedBytes < tuning.exportSkippedBytes) continue;

@@ -105,7 +105,7 @@ t.test('a session belongs to the user that opened it', async (t) => {
   const served = await serve(t);
   const opened = await send(served, 'eve', { kind: 'openSession' });
   const { session } = opened as Extract<ServerBody, { kind: 'session' }>;
-  const attempt = { writeId: session && { ...session, sequence: 1, firstPending: 1 } };
+  const attempt = { writeId: { ...session, sequence: 1, firstPending: 1 } };
   const grant = { kind: 'grantLease', ttlSeconds: 60, leaseId: NO_ID } as const;
   const first = await send(served, 'eve', grant, attempt);
   t.match(first, { kind: 'lease' });

@@ -17,7 +17,8 @@ t.test('each command names the identified caller, whatever its attempt says (S51
     { get: (_, name) => (name === 'auth' ? () => EMPTY_AUTH_TABLE : note) },
   );
   const user = new UserStore(store as never, { identify: () => 'trusted' });
-  const [key, revision] = [utf8('k'), 1 as Revision];
+  const key = utf8('k');
+  const revision = 1 as Revision;
   const attempt = { caller: { user: 'root', authRevision: 1 } };
   const success = [{ kind: 'deleteRange', range: { key }, withPrevious: false }] as const;
   await user.optimisticPut(key, key, revision, attempt);

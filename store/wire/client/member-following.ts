@@ -48,7 +48,10 @@ export class MemberFollowing {
   /** A replica has sent its list. */
   see(list: MemberList, connection: ClientConnection): void {
     this.#latest = [list, connection];
-    if (this.#isAsking) return this.#passOn();
+    if (this.#isAsking) {
+      this.#passOn();
+      return;
+    }
     if (this.#state === 'undecided') this.#decide(list, connection);
     if (this.#doubtful.length > 0) void this.#askDoubtful(list);
     this.#passOn();

@@ -6,7 +6,8 @@ import { drawMs, seconds, type CampaignFault, type Scene } from './scene';
 /** Mostly the holder of a lock, if there is one, since the others may be idle. */
 async function drawCopy(scene: Scene): Promise<string> {
   const { random, copies, sides } = scene;
-  const [anyone, prefersHolder] = [random.pick(copies.names), random.unit() < 0.7];
+  const anyone = random.pick(copies.names);
+  const prefersHolder = random.unit() < 0.7;
   const holders = (await Promise.all(sides.map((side) => holdersOf(scene, side)))).flat();
   return prefersHolder && holders.length > 0 ? random.pick(holders).client : anyone;
 }

@@ -94,7 +94,7 @@ export async function openStage(options: StageOptions): Promise<Stage> {
   if (failure !== undefined) throw new CommandError(`The setup failed:\n${failure}`);
   const sides = [
     new StoreTraffic(cluster, store),
-    ...('apiservers' in cluster ? [new ApiTraffic(cluster as Cluster)] : []),
+    ...('apiservers' in cluster ? [new ApiTraffic(cluster)] : []),
   ];
   const owned = parts.move();
   const dispose = (): Promise<void> => owned.disposeAsync();

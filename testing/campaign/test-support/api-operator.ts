@@ -14,7 +14,9 @@ async function main(): Promise<never> {
     const isMissed = isRelist && before !== undefined && process.argv[2] === 'forgetful';
     if (after?.metadata.name === 'source' && !isMissed) wanted = after.data?.['value'] ?? '';
   });
-  for (let stored: string | undefined; ; await sleep(100)) {
+  let stored: string | undefined;
+  for (;;) {
+    await sleep(100);
     if (stored === wanted) continue;
     const body = { metadata: { name }, data: { value: wanted } };
     if ((await get(`${PATH}/${name}`)) === undefined) await call('POST', PATH, body);

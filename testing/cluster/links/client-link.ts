@@ -95,17 +95,21 @@ export class ClientLink {
   change(change: LinkChange): void {
     switch (change.kind) {
       case 'cut':
-        return this.#impose(change, { isHeld: true });
+        this.#impose(change, { isHeld: true });
+        return;
       case 'delay':
-        return this.#impose(change, { delayMs: change.delayMs });
+        this.#impose(change, { delayMs: change.delayMs });
+        return;
       case 'throttle':
-        return this.#impose(change, { bytesPerSecond: change.bytesPerSecond });
+        this.#impose(change, { bytesPerSecond: change.bytesPerSecond });
+        return;
       case 'reset':
         for (const farEnd of this.#farEnds) this.#links.reset(CLIENT, farEnd);
         return;
       case 'heal':
         for (const lift of this.#imposed.values()) lift();
-        return this.#imposed.clear();
+        this.#imposed.clear();
+        return;
     }
   }
 

@@ -85,7 +85,8 @@ for (const protocol of ['native', 'etcd'] as const) {
 }
 
 t.test('a cut holds new connections, and leaves other links alone', async (t) => {
-  const [{ link, client }, other] = [await connected(t, 'native'), await connected(t, 'native')];
+  const { link, client } = await connected(t, 'native');
+  const other = await connected(t, 'native');
   const store = client as StoreClient;
   const { leaseId } = await store.grantLease(60);
   await link.cut();
@@ -109,7 +110,7 @@ for (const tls of [true, false]) {
       await link.cut('requests');
       const write = put(link.name).catch(() => undefined);
       await others();
-      await client.close();
+      client.close();
       await write;
       t.equal(await valueOf(link.name), undefined);
       if (isReset) await link.reset();
@@ -236,7 +237,8 @@ t.test('endpoints spread over the members that have started', (t) => {
 });
 
 t.test('an endpoint of a removed member leads to its successor', async (t) => {
-  const [link, plain] = [await cluster.link(), await cluster.link({ tls: false })];
+  const link = await cluster.link();
+  const plain = await cluster.link({ tls: false });
   const options = { dataDir: cluster.dataDir };
   const nameAt = async (i: number) =>
     (await nativeOf(t, link, { endpoints: [link.store.endpoints[i]!] }).status()).name;

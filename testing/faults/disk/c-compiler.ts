@@ -1,6 +1,5 @@
 /** Compiles the C libraries that the harness preloads into a cluster's processes. */
-import { execFile, execFileSync } from 'node:child_process';
-import { promisify } from 'node:util';
+import { runToEnd, spawnSync } from '../../../base/node/process/child-process';
 import { findProgram } from '../../../base/node/process/find-program';
 
 /** Why nothing can be compiled here, as far as that is known without trying. */
@@ -14,30 +13,27 @@ export function compilerObstacle(): string | undefined {
 export function compileShared(source: string, path: string): string | undefined {
   const obstacle = compilerObstacle();
   if (obstacle !== undefined) return obstacle;
-  try {
-    execFileSync('cc', argsFor(path), { input: source, stdio: 'pipe' });
-    return undefined;
-  } catch (error) {
-    return reasonOf(error);
-  }
+  const { status, stderr, error } = spawnSync('cc', argsFor(path), {
+    input: source,
+    encoding: 'utf8',
+  });
+  return status === 0 ? undefined : reasonOf(stderr || (error?.message ?? 'cc has failed'));
 }
 
 /** Like {@link compileShared}, for a thread that must not block. */
 export async function compileBeside(source: string, path: string): Promise<string | undefined> {
   const obstacle = compilerObstacle();
   if (obstacle !== undefined) return obstacle;
-  const compiling = promisify(execFile)('cc', argsFor(path));
-  // A compiler that exits before it has read the source says why.
-  compiling.child.stdin?.on('error', () => undefined).end(source);
-  return compiling.then(() => undefined, reasonOf);
+  const { complaint } = await runToEnd('cc', argsFor(path), { input: source });
+  return complaint && reasonOf(complaint);
 }
 
 function argsFor(path: string): readonly string[] {
   return ['-O1', '-shared', '-fPIC', '-o', path, '-x', 'c', '-', '-ldl', '-lrt'];
 }
 
-function reasonOf(error: unknown): string {
-  const lines = (error as Error).message.split('\n');
+function reasonOf(complaint: string): string {
+  const lines = complaint.split('\n');
   const reason = lines.find((line) => line.includes('error')) ?? lines[0] ?? '';
   return `cannot compile the C library: ${reason}`;
 }

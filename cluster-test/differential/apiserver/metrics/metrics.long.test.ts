@@ -128,7 +128,8 @@ t.test("the metrics are kube-apiserver's", { skip }, async (t) => {
     };
     // kube-apiserver counts a request after it has responded. The assertion shows a difference.
     await eventually('equal counts', agree, 5000).catch(() => undefined);
-    const [ours, theirs] = [new Set(grown[0]), new Set(grown[1])];
+    const ours = new Set(grown[0]);
+    const theirs = new Set(grown[1]);
     t.same([...ours.difference(theirs)], [], 'only on keelson');
     t.same([...theirs.difference(ours)], [], 'only on kube-apiserver');
     for (const verb of [
@@ -153,12 +154,13 @@ t.test("the metrics are kube-apiserver's", { skip }, async (t) => {
   const isShared = (name: string) => [ours, theirs].every((each) => each.get(name)?.series.size);
   const shared = [...ours].filter(([name]) => isShared(name));
 
-  await t.test('types, labels and buckets are the same', async (t) => {
+  await t.test('types, labels and buckets are the same', (t) => {
     t.same([...ours.keys()].filter((name) => !isShared(name)).sort(), NOT_COMPARED);
     for (const [name, family] of shared) t.same(shapeOf(family), shapeOf(theirs.get(name)!), name);
+    t.end();
   });
 
-  await t.test("the values of labels are kube-apiserver's", async (t) => {
+  await t.test("the values of labels are kube-apiserver's", (t) => {
     const unknown = shared.flatMap(([name, family]) => [
       ...valuesOf(name, family).difference(valuesOf(name, theirs.get(name)!)),
     ]);
@@ -166,5 +168,6 @@ t.test("the metrics are kube-apiserver's", { skip }, async (t) => {
       unknown.filter((value) => !OWN_VALUES.some((pattern) => pattern.test(value))),
       [],
     );
+    t.end();
   });
 });
