@@ -70,6 +70,8 @@ t.test('start, renew, lose a host and replace it', onLinux, async (t) => {
   t.same(await served(), before, 'half-written certificates change nothing');
   t.match(await hosts.follow('Renewing certificates'), /member-a.crt .* 364/);
   for (const name of leaves) await hosts.logged(A, RegExp(`reloaded certificates .*${name}.crt`));
+  // The replica's metrics port has this certificate too.
+  await hosts.logged(A, /reloaded certificates .*apiserver.crt[^]*reloaded .*apiserver.crt/);
   t.notSame(issued(), before);
   t.same(await served(), issued(), 'renewed ones are served');
   t.notMatch(hosts.server(A).log, /exited/, 'without a restart');
