@@ -36,7 +36,7 @@ export interface Withdrawal {
 export interface Predecessors {
   /** The restored members name these too, for the clients that verify such a name. */
   readonly clusterIds: readonly string[];
-  /** Their marks make API servers require a record of each token, and 0.10.0 reads them too. */
+  /** Marks of these IDs make API servers require a record of each token. 0.10.0 reads them. */
   readonly memberIds: readonly string[];
   /** The serial numbers of certificates that do not show that they are a machine's. */
   readonly serialNumbers: readonly string[];
