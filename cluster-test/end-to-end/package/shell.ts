@@ -5,8 +5,12 @@ import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
 import { eventually } from '../../launch/process-cluster';
 
-/** The prompt shows the last exit code. Without echo, the output has nothing that was typed. */
-const START = `stty -echo rows 40 cols 200; exec env 'PS1=<exit $?>' bash --norc --noediting`;
+/**
+ * The prompt shows the last exit code. Without echo, the output has nothing that was typed.
+ * bash outlives its terminal for a moment, and a history file would appear while HOME is removed.
+ */
+const BASH = `env HISTFILE= 'PS1=<exit $?>' bash --norc --noediting`;
+const START = `stty -echo rows 40 cols 200; exec ${BASH}`;
 const PROMPT = /<exit (\d+)>$/;
 const ERASE_LINE = '\r\u001b[K';
 
