@@ -1,5 +1,5 @@
 /**
- * Elections and terms: tests for rules R1 to R13 of docs/internals/raft-rules.md, on in-memory
+ * Elections and terms: tests for rules R1 to R13 of raft/RULES.md, on in-memory
  * clusters.
  */
 import t from 'tap';

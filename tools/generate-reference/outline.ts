@@ -25,7 +25,7 @@ export const OUTLINES: readonly Outline[] = [
     introduction:
       '`openStore` runs a store inside your program, and `connectStore` connects to a cluster. ' +
       '[The store client](../store/store-client.md) has examples. An id such as S24 names one ' +
-      'of the [store rules](../internals/store-rules.md).',
+      'of the [store rules](../../store/RULES.md).',
     first: [
       'openStore',
       'OpenStoreOptions',
@@ -44,7 +44,7 @@ export const OUTLINES: readonly Outline[] = [
     introduction:
       '`startRaftNode` replicates a state machine of your own. ' +
       '[The Raft library](../store/raft.md) has examples. An id such as R30 names one of the ' +
-      '[Raft rules](../internals/raft-rules.md).',
+      '[Raft rules](../../raft/RULES.md).',
     first: [
       'startRaftNode',
       'StartRaftNodeOptions',
@@ -92,7 +92,7 @@ export const OUTLINES: readonly Outline[] = [
       '`createApiServer` runs the Kubernetes API server inside your program. ' +
       '[Embedding the API server](../kubernetes/embedding.md) has examples. A type without a ' +
       'link is an inner part of the server, which only your editor describes. An id such as K67 ' +
-      'names one of the [API rules](../internals/api-rules.md).',
+      'names one of the [API rules](../../apiserver/RULES.md).',
     first: [
       'createApiServer',
       'CreateApiServerOptions',

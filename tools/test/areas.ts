@@ -25,6 +25,11 @@ type Row = readonly [prefix: string, home: Area, ...users: Area[]];
  * whose product code imports a file is among that file's users.
  */
 export const ROWS: readonly Row[] = [
+  ['raft/RULES.md', 'docs'],
+  ['store/RULES.md', 'docs'],
+  ['apiserver/RULES.md', 'docs'],
+  ['cluster-test/README.md', 'docs'],
+
   ['raft/core/', 'raft', 'store'],
   ['raft/embedded/', 'raft', 'commands'],
   ['raft/wal/', 'raft', 'store', 'commands'],

@@ -15,6 +15,10 @@ const pages = [
     join('docs', name),
   ),
   'examples/README.md',
+  'raft/RULES.md',
+  'store/RULES.md',
+  'apiserver/RULES.md',
+  'cluster-test/README.md',
 ].filter((path) => path.endsWith('.md'));
 
 /** The anchors that GitHub derives from the headings of a page. It numbers repeated ones. */
@@ -50,6 +54,17 @@ t.test('links between pages resolve', (t) => {
   });
   t.ok(links.length > 100, `${links.length} links`);
   t.strictSame(broken, []);
+  t.end();
+});
+
+t.test('the package has every page, so that its links resolve there too', (t) => {
+  const { files } = JSON.parse(read('package.json')) as { files: readonly string[] };
+  const isShipped = (page: string) =>
+    files.some((entry) => page === entry || page.startsWith(`${entry}/`));
+  t.strictSame(
+    pages.filter((page) => !isShipped(page)),
+    [],
+  );
   t.end();
 });
 

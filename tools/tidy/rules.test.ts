@@ -1,5 +1,5 @@
 /**
- * Every rule id that is cited is defined in docs/internals, and the core rules each have a test.
+ * Every rule id that is cited is defined in a RULES.md, and the core rules each have a test.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,17 +17,17 @@ interface Series {
 }
 
 const SERIES: readonly Series[] = [
-  { letter: 'R', page: 'raft-rules.md', needsTests: true },
-  { letter: 'N', page: 'raft-rules.md', needsTests: true },
+  { letter: 'R', page: 'raft/RULES.md', needsTests: true },
+  { letter: 'N', page: 'raft/RULES.md', needsTests: true },
   {
     letter: 'S',
-    page: 'store-rules.md',
+    page: 'store/RULES.md',
     // The figures of the Raft papers call their servers S1 to S5.
     appliesTo: (path) => !path.startsWith('raft/'),
     needsTests: true,
   },
-  { letter: 'K', page: 'api-rules.md', needsTests: false },
-  { letter: 'T', page: 'api-rules.md', needsTests: true },
+  { letter: 'K', page: 'apiserver/RULES.md', needsTests: false },
+  { letter: 'T', page: 'apiserver/RULES.md', needsTests: true },
 ];
 
 const read = (path: string) => readFileSync(join(packageRoot(), path), 'utf8');
@@ -40,6 +40,7 @@ const otherFiles = ['docs', 'raft', 'store']
     ),
   )
   .filter((path) => /\.(proto|md)$/.test(path))
+  .concat('apiserver/RULES.md', 'cluster-test/README.md')
   .map((path) => ({ path, text: read(path) }));
 const files = [...sourceFiles, ...otherFiles];
 
@@ -57,7 +58,7 @@ const testStrings = sourceFiles
   });
 
 function definedIds({ letter, page }: Series): readonly string[] {
-  const text = read(`docs/internals/${page}`);
+  const text = read(page);
   return text.match(new RegExp(`(?<=^\\| )${letter}\\d+(?= \\|)`, 'gm')) ?? [];
 }
 
@@ -77,7 +78,7 @@ for (const series of SERIES) {
     const cited = citations(series, files);
     t.ok(cited.length > 0, 'citations are found');
     const unknown = cited.filter(({ id }) => !defined.includes(id));
-    t.same(unknown, [], `ids without a row in docs/internals/${series.page}`);
+    t.same(unknown, [], `ids without a row in ${series.page}`);
     t.same(defined, [...new Set(defined)], 'no id has two rows');
     t.end();
   });
