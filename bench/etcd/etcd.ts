@@ -133,15 +133,15 @@ async function benchList(context: Context): Promise<void> {
   });
   // Another limit each time keeps a store from reusing a response. Every limit is above the count.
   let limit = RANGE.keys;
-  const uncached = rangeOf(() => ++limit);
+  const varied = rangeOf(() => ++limit);
   for (const peer of context.peers) {
     await fillGroup(peer, 'range', { count: RANGE.keys, value: RANGE.value });
-    await runGrpcLoad(peer, uncached, WARM_UP_RANGES);
+    await runGrpcLoad(peer, varied, WARM_UP_RANGES);
   }
   const title = 'range of 10,000 keys of 1 KB';
   const load = { inFlight: 1, seconds: context.seconds };
-  const read = await alternate(context.peers, (peer) => runGrpcLoad(peer, uncached, load));
-  printComparison(compareRates(`${title}, uncached`, read));
+  const read = await alternate(context.peers, (peer) => runGrpcLoad(peer, varied, load));
+  printComparison(compareRates(`${title}, varied`, read));
   const repeated = rangeOf(() => 0);
   const samples = await alternate(context.peers, async (peer) => {
     await runGrpcLoad(peer, repeated, FILL_CACHES);

@@ -5,23 +5,19 @@
 import { derivedOnce } from '../../../base/collections/derived';
 import type { Given, MessageType } from '../../../base/protobuf';
 import type { EncodedPairs } from './encoded-pairs';
-import { eventPieces, fieldHead } from './event-pieces';
+import { eventPieces } from './event-pieces';
 import { RangeResponse, SnapshotResponse, WatchResponse } from './generated/etcd';
 import type { Event, KeyValue } from './generated/etcd';
 import { inParts } from './parts';
+import { fieldBytes, writeField } from './record-pair';
 
 const PIECE_BYTES = 64 * 1024;
-/** The number of a `SnapshotResponse`'s field `blob`. */
-const BLOB_FIELD = 3;
+/** The first byte of a `SnapshotResponse`'s field `blob`. */
+const BLOB_TAG = 0x1a;
 
 /** All watches of a range get the same list of events, and share one copy of its bytes. */
 const encodedEvents = derivedOnce((events: readonly Given<Event>[]) =>
-  inParts(events, eventBytes, PIECE_BYTES).flatMap((part) => {
-    const [first = {}] = part;
-    return eventBytes(first) > PIECE_BYTES
-      ? eventPieces(first)
-      : WatchResponse.encode({ events: part });
-  }),
+  inParts(events, eventBytes, PIECE_BYTES).flatMap((part) => eventPieces(part, PIECE_BYTES)),
 );
 
 type PairsResponse = Given<RangeResponse> & { readonly encoded?: EncodedPairs };
@@ -63,7 +59,10 @@ function snapshotPieces(
   headroom: number,
 ): readonly Uint8Array[] {
   const first = SnapshotResponse.encodePooled(others, headroom);
-  return blob === undefined ? [first] : [first, fieldHead(BLOB_FIELD, blob.length), blob];
+  if (blob === undefined) return [first];
+  const head = new Uint8Array(fieldBytes(blob.length) - blob.length);
+  writeField(head, 0, BLOB_TAG, blob.length);
+  return [first, head, blob];
 }
 
 function watchPieces(response: Given<WatchResponse>, headroom: number): readonly Uint8Array[] {

@@ -12,6 +12,7 @@ import { EMPTY_BYTES, utf8 } from '../../../base/encoding/bytes';
 import * as api from '.';
 import type { FieldDescriptor, MessageDescriptor } from '../../../base/protobuf';
 import type { MessageType, Method, MethodKind } from '.';
+import type { Revision } from '../../kv';
 
 const { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Watch } = api;
 const SERVICES = { Auth, Cluster, Election, Health, KV, Lease, Lock, Maintenance, Watch };
@@ -237,6 +238,30 @@ t.test('a watch response shares its large values, and decodes as if it were in o
   deepStrictEqual(decode(pieces), decode([response.encode({ events, fragment: true })]));
   t.equal(pieces.filter((piece) => piece === large).length, 4);
   t.equal(api.encodePieces(response, { events }, 0).at(-1), pieces.at(-1), 'it is encoded once');
+  t.end();
+});
+
+t.test('events have the bytes that protobufjs gives them', (t) => {
+  const { response } = api.Watch.watch;
+  const leaseIds = ['0'.repeat(16), `${'0'.repeat(15)}1`, '7f0000000000a001', 'f'.repeat(16)];
+  const pairs = [0, 1, 110, 127, 128, 16_384, 65_536, 65_537].flatMap((bytes) =>
+    leaseIds.map((leaseId) => ({
+      key: utf8('key'),
+      value: new Uint8Array(bytes).fill(7),
+      createRevision: bytes as Revision,
+      modRevision: (2 ** 45 + bytes) as Revision,
+      version: bytes,
+      leaseId,
+    })),
+  );
+  const events = pairs.flatMap((kv, at) => [
+    { type: api.EVENT_TYPES.PUT, kv },
+    { type: api.EVENT_TYPES.DELETE, kv, prevKv: pairs.at(-at) },
+  ]);
+  for (const some of [[], events, ...events.map((event) => [event])]) {
+    const bytes = Buffer.concat(api.encodePieces(response, { events: some }, 0));
+    t.ok(bytes.equals(response.encode({ events: some })));
+  }
   t.end();
 });
 

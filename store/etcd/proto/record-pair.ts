@@ -4,7 +4,14 @@ import { varintLength, writeVarint } from '../../../base/encoding/varint';
 import type { ChangeCursor } from '../../mvcc';
 
 /** The first bytes of the fields of `kv.proto`. */
-const TAG = { key: 0x0a, create: 0x10, mod: 0x18, version: 0x20, value: 0x2a, lease: 0x30 };
+export const PAIR_TAG = {
+  key: 0x0a,
+  create: 0x10,
+  mod: 0x18,
+  version: 0x20,
+  value: 0x2a,
+  lease: 0x30,
+} as const;
 
 /** The length of a record's message. */
 export function recordPairBytes(record: ChangeCursor): number {
@@ -13,23 +20,29 @@ export function recordPairBytes(record: ChangeCursor): number {
   const numbers =
     varintLength(record.createRevision) + varintLength(record.main) + varintLength(record.version);
   const value = end > valueAt ? fieldBytes(end - valueAt) : 0;
-  const lease = leaseAt === 0 ? 0 : writeLease(record, scratch, 0);
+  const lease = leaseAt === 0 ? 0 : leaseBytes(record.bytes, leaseAt);
   return fieldBytes(keyEnd - keyAt) + 3 + numbers + value + lease;
 }
 
 /** Writes the message at `offset`, and returns the offset after it. */
 export function writeRecordPair(record: ChangeCursor, target: Uint8Array, offset: number): number {
   const { bytes, keyAt, keyEnd, valueAt, end } = record;
-  let at = writeField(target, offset, TAG.key, keyEnd - keyAt);
+  let at = writeField(target, offset, PAIR_TAG.key, keyEnd - keyAt);
   at = copyRange(bytes, keyAt, keyEnd, target, at);
   if (record.kind !== 'put') return at;
-  at = writeField(target, at, TAG.create, record.createRevision);
-  at = writeField(target, at, TAG.mod, record.main);
-  at = writeField(target, at, TAG.version, record.version);
+  at = writeField(target, at, PAIR_TAG.create, record.createRevision);
+  at = writeField(target, at, PAIR_TAG.mod, record.main);
+  at = writeField(target, at, PAIR_TAG.version, record.version);
   if (end > valueAt) {
-    at = copyRange(bytes, valueAt, end, target, writeField(target, at, TAG.value, end - valueAt));
+    at = copyRange(
+      bytes,
+      valueAt,
+      end,
+      target,
+      writeField(target, at, PAIR_TAG.value, end - valueAt),
+    );
   }
-  return record.leaseAt === 0 ? at : writeLease(record, target, at);
+  return record.leaseAt === 0 ? at : writeLease(bytes, record.leaseAt, target, at);
 }
 
 /** The size of a field of `length` bytes, whose tag has one byte. */
@@ -45,8 +58,18 @@ export function writeField(target: Uint8Array, at: number, tag: number, value: n
 
 const scratch = new Uint8Array(11);
 
-/** An ID has 64 bits, so its varint is made from two halves. */
-function writeLease({ bytes, leaseAt }: ChangeCursor, target: Uint8Array, offset: number): number {
+/** The size of the field for the ID in `bytes` at `leaseAt`. */
+export function leaseBytes(bytes: Uint8Array, leaseAt: number): number {
+  return writeLease(bytes, leaseAt, scratch, 0);
+}
+
+/** Writes that field. An ID has 64 bits, so its varint is made from two halves. */
+export function writeLease(
+  bytes: Uint8Array,
+  leaseAt: number,
+  target: Uint8Array,
+  offset: number,
+): number {
   let high = 0;
   let low = 0;
   for (let i = leaseAt; i < leaseAt + 4; i++) {
@@ -54,7 +77,7 @@ function writeLease({ bytes, leaseAt }: ChangeCursor, target: Uint8Array, offset
     low = (low << 8) | (bytes[i + 4] as number);
   }
   let at = offset;
-  target[at++] = TAG.lease;
+  target[at++] = PAIR_TAG.lease;
   for (; high !== 0 || low >>> 7 !== 0; high >>>= 7) {
     target[at++] = low | 0x80;
     low = (low >>> 7) | (high << 25);
