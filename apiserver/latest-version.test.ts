@@ -24,7 +24,7 @@ t.test('versions and gates are read as people paste them', (t) => {
   const forms =
     'v1.34.3+k3s1 v1.34.0+keelson 1.34.1-gke.1080 v1.34.2-eks-113cf36 V1.34 1.34+ 1.34.*';
   for (const text of forms.split(' ')) t.equal(parseKubernetesVersion(text), '1.34', text);
-  t.equal(parseKubernetesVersion('latest'), '1.37');
+  t.equal(parseKubernetesVersion('latest'), '1.38');
   for (const text of ['1.33-1.34', '1.340', 'v1.31.0+k3s1', '1.34.3+', ''])
     t.throws(() => parseKubernetesVersion(text), /the known ones are/, text);
   t.equal(gateProblem('SidecarContainers', true, '1.32'), undefined);

@@ -152,7 +152,7 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
     [{ enableAdmissionPlugins: ['NodeRestriction'] }, /does not implement/],
     [{ serviceAddress: ['hook=127.0.0.1:1'] }, /Use NAMESPACE\/NAME=HOST:PORT/],
     [{ enableAdmissionPlugins: ['Priority'], disableAdmissionPlugins: ['Priority'] }, /both/],
-    [{ kubernetesVersion: '1.31' }, /the known ones are 1.32, 1.33, 1.34, 1.35, 1.36, 1.37$/],
+    [{ kubernetesVersion: '1.31' }, /the known ones are 1.32, 1.33, 1.34, 1.35, 1.36, 1.37, 1.38$/],
     [{ featureGates: { Warp: true } }, /feature gate Warp is not one that keelson can set/],
     [{ controllers: ['*', '-gc'] }, /"gc" is unknown/],
     [{ serviceClusterIpRange: '10.0.0.0' }, /is not a CIDR/],

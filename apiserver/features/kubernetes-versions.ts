@@ -1,7 +1,15 @@
 /** The versions of Kubernetes whose API can be served. */
 
 /** Oldest first. */
-export const KUBERNETES_VERSIONS = ['1.32', '1.33', '1.34', '1.35', '1.36', '1.37'] as const;
+export const KUBERNETES_VERSIONS = [
+  '1.32',
+  '1.33',
+  '1.34',
+  '1.35',
+  '1.36',
+  '1.37',
+  '1.38',
+] as const;
 
 /** A minor version, such as `1.34`. */
 export type KubernetesVersion = (typeof KUBERNETES_VERSIONS)[number];

@@ -1,5 +1,5 @@
 /** Extracts the table of facts from Kubernetes' Go source: every stable kind and what it uses. */
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { hasCustomEncoding } from '../../apiserver/schema/go-types';
 import { isReadableAs } from './beta-versions';
@@ -92,7 +92,7 @@ class TypeExtractor implements TypeTable {
   }
 
   #source(path: string): SourcePackage {
-    const source = this.#sources.get(path) ?? readGoPackage(join(this.#root, path));
+    const source = this.#sources.get(path) ?? readGoPackage(directoryOf(this.#root, path));
     this.#sources.set(path, source);
     return source;
   }
@@ -174,6 +174,12 @@ class TypeExtractor implements TypeTable {
       return this.add(path, name);
     });
   }
+}
+
+/** From 1.38 the types of CRDs have a module of their own, but keep their names in OpenAPI. */
+function directoryOf(root: string, path: string): string {
+  const moved = join(root, path.replace('/apiextensions-apiserver/', '/apiextensions-api/'));
+  return existsSync(moved) ? moved : join(root, path);
 }
 
 /** Protobuf has kind and apiVersion in the envelope, so this field has no number. */

@@ -6,6 +6,7 @@ export const CLUSTER_GATES = {
   ClusterTrustBundle: { '1.32': 'fixedOff', '1.37': 'fixedOn' },
   CoordinatedLeaderElection: { '1.32': 'fixedOff' },
   CrossNamespaceVolumeDataSource: { '1.32': 'fixedOff' },
+  CSIControllerGetNodeInfo: { '1.38': 'fixedOff' },
   CSIServiceAccountTokenSecrets: { '1.35': 'on', '1.36': 'locked' },
   CSIVolumeHealth: { '1.32': 'fixedOff' },
   MutableCSINodeAllocatableCount: { '1.33': 'off', '1.35': 'on', '1.36': 'locked' },
@@ -13,11 +14,11 @@ export const CLUSTER_GATES = {
   PreferSameTrafficDistribution: { '1.33': 'off', '1.34': 'on', '1.35': 'locked' },
   RelaxedServiceNameValidation: { '1.34': 'off', '1.36': 'on', '1.37': 'locked' },
   ServiceCIDRStatusFieldWiping: { '1.36': 'on' },
-  StrictIPCIDRValidation: { '1.33': 'off', '1.36': 'on' },
+  StrictIPCIDRValidation: { '1.33': 'off', '1.36': 'on', '1.38': 'locked' },
   TokenRequestServiceAccountUIDValidation: { '1.34': 'fixedOn' },
   VolumeAttributesClass: { '1.32': 'off', '1.34': 'fixedOn', '1.36': 'locked' },
   VolumeLimitScaling: { '1.35': 'fixedOff', '1.37': 'on' },
-  WatchList: { '1.32': 'on', '1.33': 'off', '1.34': 'on' },
+  WatchList: { '1.32': 'on', '1.33': 'off', '1.34': 'on', '1.38': 'locked' },
 } as const satisfies GateTable;
 
 /** Changes without a gate in Kubernetes. */

@@ -119,10 +119,24 @@ const DEFAULTS: Readonly<Record<KubernetesVersion, Record<'fixedOn' | 'fixedOff'
       StorageCapacityScoring WatchListCompression WebhookRoundTripLoadBalancing`,
     fixedOff: `
       APIServerWebhookAuthenticationToken CompositePodGroup
-      ConsistentListFromCacheSkipTimeoutFallback DRAFractionalCapacityRange DefaultPodSysctls
-      InPlacePodVerticalScalingMemoryBackedVolumes InterPodAffinityHostnameFastPath
+      ConsistentListFromCacheSkipTimeoutFallback DefaultPodSysctls InterPodAffinityHostnameFastPath
       KubeProxyNFTablesLocalhostNodePorts KubeletAllocatedPodsEndpoint NodeLifecycleConditions
-      PodGroupPreemptionPolicy SchedulerPreQueueingHints StatefulSetRecreateStrategy`,
+      PodGroupPreemptionPolicy SchedulerPreQueueingHints`,
+  },
+  '1.38': {
+    fixedOn: `
+      AllocatorPoolBufferCap CRIListStreaming ClientsAllowConnectionPool
+      ClientsAllowConnectionPoolFailureAvoidance ConsistentGetFromCache DefaultPodSysctls
+      KubeProxyNFTablesLocalhostNodePorts OpenAPIV2LazyBuild SchedulerPreQueueingHints
+      ShardedListAndWatch WatchCacheStallResume WatchFromStorageWithoutPrevKV
+      WatchListClientConcurrentDecoding WindowsCPUAndMemoryAffinity`,
+    fixedOff: `
+      CSIGlobalMountReconstruction CertificateSigningRequestMLDSA
+      CloudNodeAdditionalLabelsReconciliation ConditionalAuthorization ContainerScopedProbes
+      DRAPreemption DynamicContainers DynamicNodeLocalEphemeralVolumes InPlaceNodeResourceResize
+      KubeAPIServerWorkloadsTrust KubeServingCertificatesSigner LeaderElectionRecovery
+      ManagedFieldsOptOut ManagedFieldsOptOutClient NodeMemoryReservationPolicy PerPodPIDLimit
+      PodCertificateMLDSA RequestCostAggregation ServiceAccountTokenMLDSA WorkloadControlledSwap`,
   },
 };
 

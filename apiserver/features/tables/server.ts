@@ -3,7 +3,7 @@ import type { ChangeTable, GateTable } from '../gate-history';
 
 /** Kubernetes' own gates. */
 export const SERVER_GATES = {
-  AuthorizePodWebsocketUpgradeCreatePermission: { '1.35': 'on' },
+  AuthorizePodWebsocketUpgradeCreatePermission: { '1.35': 'on', '1.38': 'locked' },
   ComponentFlagz: { '1.32': 'off', '1.36': 'on' },
   ComponentStatusz: { '1.32': 'off', '1.36': 'on' },
   DRAResourceClaimGranularStatusAuthorization: { '1.36': 'on' },

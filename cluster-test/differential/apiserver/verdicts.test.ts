@@ -52,6 +52,7 @@ const OUTCOMES: Readonly<Record<KubernetesVersion, string>> = {
   '1.35': '200 409 400 Name,Age',
   '1.36': '200 409 400 Name,Age',
   '1.37': '200 409 400 Name,Age',
+  '1.38': '200 409 400 Name,Age',
 };
 
 for (const kubernetesVersion of KUBERNETES_VERSIONS) {

@@ -204,7 +204,10 @@ export const csiNodeKind: GatedKind = (gates) => ({
   allowUnconditionalUpdate: false,
   returnsDeletedObject: true,
   validate: (node) => withOlderCauses(gates, [emptyDriverName], nodeSpec(node['spec'], 'spec')),
-  gatedFields: [gated('CSIVolumeHealth', fill.inside('status', fill.without('storageHealth')))],
+  gatedFields: [
+    gated('CSIControllerGetNodeInfo', fill.inside('spec', fill.without('driverRegistrations'))),
+    gated('CSIVolumeHealth', fill.inside('status', fill.without('storageHealth'))),
+  ],
   validateUpdate: driversChange(gates),
   printer: printer([column('Drivers', 'integer')], (object) => [
     listAt(object, 'spec', 'drivers').length,

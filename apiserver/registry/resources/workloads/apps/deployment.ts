@@ -3,6 +3,8 @@ import { unsupportedField } from '../../../../machinery/field-error';
 import { numberAt } from '../../../../machinery/fields';
 import { withMetadata } from '../../../object-meta';
 import type { GatedKind } from '../../builtin-kind';
+import { inside, without } from '../../defaults/fill';
+import { gated } from '../../gated-fields';
 import { column, countAt, printer } from '../../printers/columns';
 import { readyText, templateCells, templateColumns } from '../../printers/templates';
 import { immutable } from '../../validation/change';
@@ -69,7 +71,10 @@ export const deploymentKind: GatedKind = (gates) => ({
   generationFields: ['spec', 'metadata.annotations'],
   defaults: deploymentDefaults,
   prepare: dropGatedTemplateFields,
-  gatedFields: [terminatingReplicas],
+  gatedFields: [
+    terminatingReplicas,
+    gated('WorkloadWithDeployment', inside('spec', without('scheduling'))),
+  ],
   prepareForStatusUpdate: (deployment, old) =>
     withMetadata({ ...deployment, spec: old['spec'] }, { labels: old.metadata.labels }),
   validate: ({ spec }, old) => deploymentSpec(templateOptions(gates, old))(spec, 'spec'),

@@ -4,8 +4,8 @@ import { invalidField, unsupportedField } from '../../../../machinery/field-erro
 import { listAt, textAt, valueAt } from '../../../../machinery/fields';
 import type { Json, KubernetesObject } from '../../../../machinery/object';
 import type { GatedKind } from '../../builtin-kind';
-import { inside, without } from '../../defaults/fill';
-import { dropping, gated } from '../../gated-fields';
+import { inside } from '../../defaults/fill';
+import { dropping } from '../../gated-fields';
 import { column, containerCells, none, printer, selectorText, since } from '../../printers/columns';
 import { templateColumns } from '../../printers/templates';
 import {
@@ -22,6 +22,7 @@ import {
 import { podSpecGatesAt } from '../pod/gated-fields';
 import { perOptions, podOptions } from '../pod/spec/options';
 import { cronJobDefaults } from './defaults';
+import { gatedJobFields } from './gated-fields';
 import { jobSpec, jobWarnings } from './job-spec';
 
 const POD_SPEC = ['spec', 'jobTemplate', 'spec', 'template', 'spec'] as const;
@@ -129,12 +130,10 @@ export const cronJobKind: GatedKind = (gates) => ({
   shortNames: ['cj'],
   categories: ['all'],
   generationFields: ['spec'],
-  gatedFields: [
-    gated(
-      'WorkloadWithJob',
-      inside('spec', inside('jobTemplate', inside('spec', without('scheduling')))),
-    ),
-  ],
+  gatedFields: gatedJobFields.map((feature) => ({
+    ...feature,
+    drop: inside('spec', inside('jobTemplate', feature.drop)),
+  })),
   defaults: cronJobDefaults(gates),
   prepare: dropping(podSpecGatesAt(...POD_SPEC)),
   validate: (job, old) => [

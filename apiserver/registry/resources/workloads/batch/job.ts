@@ -20,8 +20,7 @@ import { humanDuration, parseTime } from '../../../../machinery/time';
 import { withMetadata } from '../../../object-meta';
 import type { StrategyContext } from '../../../strategy';
 import type { GatedKind } from '../../builtin-kind';
-import { absent, ensured, inside, without } from '../../defaults/fill';
-import { gated } from '../../gated-fields';
+import { absent, ensured } from '../../defaults/fill';
 import { between, column, countAt, printer, unknown } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
 import { allChanges, immutable, type ChangeCheck } from '../../validation/change';
@@ -34,6 +33,7 @@ import {
   templateOptions,
 } from '../templates';
 import { jobDefaults } from './defaults';
+import { gatedJobFields } from './gated-fields';
 import { isIndexed, jobSpec, jobWarnings } from './job-spec';
 import { jobStatusErrors } from './job-status';
 import { templateChange } from './template-change';
@@ -167,7 +167,7 @@ export const jobKind: GatedKind = (gates) => ({
   kind: 'Job',
   categories: ['all'],
   generationFields: ['spec'],
-  gatedFields: [gated('WorkloadWithJob', inside('spec', without('scheduling')))],
+  gatedFields: gatedJobFields,
   defaults: jobDefaults,
   prepare: (job, old, context) =>
     dropGatedTemplateFields(

@@ -27,6 +27,13 @@ export const unimplementedSliceFields = [
     inDevices(each('consumesCounters', without('compatibilityGroups'))),
   ),
   gated('DRAOptionalNodeOperations', inside('spec', without('skipNodeOperations'))),
+  gated(
+    'DRASharedConsumableCapacity',
+    all(
+      inside('spec', each('sharedCounters', inValues('counters', without('consumptionPolicy')))),
+      inDevices(each('consumesCounters', inValues('counters', without('valueFrom')))),
+    ),
+  ),
   gated('DRAPartitionableDevicesType', inside('spec', without('partitionTypeAttribute'))),
 ];
 
@@ -49,6 +56,7 @@ export const dropGatedSliceFields = dropping([
 
 export const dropGatedClassFields = dropping([
   gated('DRAExtendedResource', inside('spec', without('extendedResourceName'))),
+  gated('DRAExtendedResourceCapacity', inside('spec', without('extendedResourceRequest'))),
 ]);
 
 const inRequests = (drop: Fill): Fill =>
@@ -101,6 +109,10 @@ export const dropGatedClaimFields = dropping([
   gated(
     'DRAOptionalNodeOperations',
     inside('status', inside('allocation', inResults(without('skipNodeOperations')))),
+  ),
+  gated(
+    'DRASharedConsumableCapacity',
+    inside('status', inside('allocation', inResults(without('consumedCounters')))),
   ),
 ]);
 

@@ -53,6 +53,8 @@ const restartRules = all(
 
 const claims = all(without('resourceClaims'), inContainers(inside('resources', without('claims'))));
 const groupsPolicy = inside('securityContext', without('supplementalGroupsPolicy'));
+/** Any other value is rejected, because the Pod would not be isolated. */
+const defaultNetwork = when(({ podNetwork }) => podNetwork === 'Default', without('podNetwork'));
 const resizePolicy = inContainers(without('resizePolicy'));
 
 const fileUsers = all(without('defaultUser', 'user'), each('items', without('user')));
@@ -76,6 +78,8 @@ const inHandlers = (drop: Fill): Fill =>
 
 const podSpecGates = [
   gated('AtomicWriteVolumeUserFields', volumeUsers),
+  gated('CgroupNamespacesSupport', inContainers(without('hostCgroupNamespace'))),
+  gated('CgroupOptions', inContainers(inside('securityContext', without('cgroupOptions')))),
   gated('ClusterTrustBundleProjection', projection('clusterTrustBundle')),
   { ...gated('ContainerRestartRules', restartRules), since: 'ContainerRestartPolicyDropped' },
   gated('ContainerStopSignals', inContainers(stopSignal)),
@@ -89,6 +93,7 @@ const podSpecGates = [
   gated('HostnameOverride', without('hostnameOverride')),
   gated('ImageVolume', imageVolumes),
   gated('InPlacePodVerticalScaling', resizePolicy),
+  gated('NetworkIsolatedPods', defaultNetwork),
   gated('PodCertificateRequest', projection('podCertificate')),
   gated('PodLevelResources', without('resources')),
   gated('ProcMountType', inContainers(inside('securityContext', procMount))),
@@ -113,9 +118,12 @@ const inStatuses = (drop: Fill): Fill =>
 
 /** Drops gated status fields. A rule covers the spec too if using the feature there keeps them. */
 export const dropGatedPodStatus = dropping([
-  gated('CSIVolumeHealth', ofStatus('volumeHealth')),
+  gated('CSIVolumeHealth', ofStatus('volumeHealth', 'volumeStatuses')),
   gated('DRAExtendedResource', ofStatus('extendedResourceClaimStatus')),
-  gated('DRANodeAllocatableResources', ofStatus('nodeAllocatableResourceClaimStatuses')),
+  gated(
+    'DRANodeAllocatableResources',
+    ofStatus('nodeAllocatableResourceClaimStatuses', 'extraNodeAllocatableResources'),
+  ),
   gated(
     'DynamicResourceAllocation',
     all(inside('spec', claims), ofStatus('resourceClaimStatuses')),

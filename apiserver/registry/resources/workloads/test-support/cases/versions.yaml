@@ -364,7 +364,7 @@ an image volume of a template needs a reference:
   causes: ['spec.template.spec.volumes[0].image.reference Required']
   upTo: { '1.36': {} }
 
-the alpha fields of 1.37 are dropped:
+the fields that 1.37 added are dropped while they are alpha:
   kind: Job
   spec:
     scheduling: { schedulingPolicy: { basic: {} } }
@@ -384,9 +384,19 @@ the alpha fields of 1.37 are dropped:
   has:
     spec.scheduling: null
     spec.template.spec.evictionResponders: null
-    spec.template.spec.volumes.0.emptyDir: {}
-    spec.template.spec.volumes.1.projected.defaultUser: null
-    spec.template.spec.volumes.1.projected.sources.0.serviceAccountToken.user: null
+    spec.template.spec.volumes.0.emptyDir.mode: 1
+    spec.template.spec.volumes.1.projected.defaultUser: 1
+    spec.template.spec.volumes.1.projected.sources.0.serviceAccountToken.user: 1
     spec.template.spec.containers.0.volumeMounts.0.bindMountOptions: null
-    spec.template.spec.containers.0.livenessProbe.httpGet.protocol: null
-  upTo: { '1.36': null }
+    spec.template.spec.containers.0.livenessProbe.httpGet.protocol: HTTP2
+  upTo:
+    '1.36': null
+    '1.37':
+      has:
+        spec.scheduling: null
+        spec.template.spec.evictionResponders: null
+        spec.template.spec.volumes.0.emptyDir: {}
+        spec.template.spec.volumes.1.projected.defaultUser: null
+        spec.template.spec.volumes.1.projected.sources.0.serviceAccountToken.user: null
+        spec.template.spec.containers.0.volumeMounts.0.bindMountOptions: null
+        spec.template.spec.containers.0.livenessProbe.httpGet.protocol: null
