@@ -9,14 +9,10 @@ import { benchEtcd, ETCD_PARTS } from './etcd/etcd';
 import { benchFailover, FAILOVER_PARTS } from './failover/failover';
 import { findBuilds, type ClusterRun } from './harness/builds';
 import { runtimeOf, type Runtime } from './harness/comparison';
-import { benchInspection } from './inspection/inspection';
-import { benchKind } from './kind/kind';
 import { benchBuilds, BUILD_PARTS } from './kubernetes/builds';
 import { benchKubernetes, KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { benchLibrary } from './library/library';
-import { benchExpiry } from './maintenance/expiry';
 import { benchBackup } from './maintenance/backup';
-import { benchMaintenance } from './maintenance/maintenance';
 import { benchMixed, MIXED_PARTS } from './mixed/mixed';
 import { benchNodesFailover } from './nodes/failover';
 import { benchNodes, NODES_PARTS } from './nodes/nodes';
@@ -24,33 +20,24 @@ import { benchOperators, OPERATOR_PARTS } from './operators/operators';
 import { benchOverload, OVERLOAD_PARTS } from './overload/overload';
 import { benchPage } from './page/page';
 import { benchQuiet } from './quiet/quiet';
-import { benchLarge } from './sizes/large';
 import { benchSizes, SIZES_PARTS } from './sizes/sizes';
-import { benchStore, STORE_PARTS } from './store/store';
 import { benchTestKit } from './test-kit/test-kit';
-import { benchRetention, RETENTION_PARTS } from './updates/retention';
 import { benchUpdates, UPDATES_PARTS } from './updates/updates';
 import { USAGE } from './usage';
 import { benchGrowth } from './meter/growth/growth';
 import { GROWTH_PARTS } from './meter/growth/parts';
 import { WORK_PARTS } from './meter/subjects';
 import { benchWork } from './meter/work';
-import { benchWorkloads, WORKLOAD_PARTS } from './workloads/workloads';
 
 const BENCHMARKS = [
-  'store',
   'etcd',
   'updates',
-  'retention',
   'mixed',
   'overload',
   'work',
-  'maintenance',
   'backup',
   'catch-up',
   'sizes',
-  'large',
-  'expiry',
   'chores',
   'quiet',
   'kubernetes',
@@ -60,20 +47,15 @@ const BENCHMARKS = [
   'operators',
   'library',
   'testing',
-  'kind',
-  'workloads',
-  'inspection',
   'page',
 ];
 const NUMBERS = [
   'seconds',
-  'versions',
   'tries',
   'rounds',
   'gib',
   'value-bytes',
   'members',
-  'minutes',
   'puts',
   'in-flight',
   'nodes',
@@ -98,17 +80,14 @@ const DEFAULT_GIB: Readonly<Record<string, string>> = {
   backup: '0.3',
   'catch-up': '2',
   chores: '2',
-  large: '16',
 };
 
 const FLAGS = {
-  json: { type: 'boolean', default: false },
   only: { type: 'string' },
   skip: { type: 'string' },
   rows: { type: 'string', default: '' },
   node: { type: 'string', multiple: true },
   seconds: { type: 'string' },
-  versions: { type: 'string', default: '1000000' },
   tries: { type: 'string', default: '20' },
   rounds: { type: 'string', default: '5' },
   gib: { type: 'string' },
@@ -117,7 +96,6 @@ const FLAGS = {
   sizes: { type: 'string', default: '0,0.2,2,8' },
   sides: { type: 'string', default: '' },
   dir: { type: 'string' },
-  minutes: { type: 'string', default: '10' },
   puts: { type: 'string' },
   nodes: { type: 'string', default: '5000' },
   pods: { type: 'string', default: '15000' },
@@ -147,22 +125,20 @@ async function main(): Promise<number> {
   }
   if (name === 'page') return benchPage(values);
   values.seconds ??= DEFAULT_SECONDS[name] ?? '5';
-  const isAlone = ['updates', 'mixed', 'maintenance', 'expiry'].includes(name);
+  const isAlone = ['updates', 'mixed'].includes(name);
   if (name !== 'chores') values.members ??= isAlone ? '1' : '3';
   values.gib ??= DEFAULT_GIB[name] ?? '8';
-  if (name === 'maintenance' || name === 'large') values.puts ??= '250';
   return hasValidNumbers(values) ? run(name, values) : 2;
 }
 
 async function run(name: string, values: Values): Promise<number> {
   const runtimes = (values.node ?? [process.execPath]).map(runtimeOf);
   if (name === 'testing') return benchTestKit(runtimes);
-  if (name === 'kind') return benchKind();
   const beside = findBuilds(values.beside ?? []);
   if (beside === undefined) return 2;
-  if (name === 'sizes' || name === 'large') return runBySize(name, values, beside, runtimes);
+  if (name === 'sizes') return runSizes(values, beside, runtimes);
   if (name === 'chores') return runChores(values, beside, runtimes);
-  const { only, json } = values;
+  const { only } = values;
   const number = (flag: (typeof NUMBERS)[number]): number => Number(values[flag]);
   const seconds = number('seconds');
   const clusterRun = { seconds, members: number('members'), beside };
@@ -171,26 +147,15 @@ async function run(name: string, values: Values): Promise<number> {
   }
   if (name === 'quiet') return benchQuiet(seconds, values.fs, beside);
   if (name === 'library') return benchLibrary(number('rounds'), beside);
-  if (name === 'expiry') return benchExpiry(number('leases'), number('members'), beside);
   if (name === 'catch-up') {
     const parts = partsOf(CATCH_UP_PARTS, only);
     const putsPerSecond = values.puts === undefined ? undefined : number('puts');
     const options = { gib: number('gib'), seconds, putsPerSecond, beside };
     return parts === undefined ? 2 : benchCatchUp({ ...options, parts }, runtimes);
-  } else if (name === 'store') {
-    const parts = partsOf(STORE_PARTS, only);
-    if (parts === undefined) return 2;
-    await benchStore(parts, { versions: number('versions') }, { json });
   } else if (name === 'etcd' || name === 'updates' || name === 'mixed' || name === 'overload') {
     return runBesideEtcd(name, values, clusterRun, runtimes);
-  } else if (name === 'retention') {
-    const parts = partsOf(RETENTION_PARTS, only);
-    return parts === undefined ? 2 : benchRetention(parts, runtimes);
   } else if (name === 'work') {
     return runWork(values, beside);
-  } else if (name === 'maintenance') {
-    const size = { gib: number('gib'), members: number('members'), minutes: number('minutes') };
-    return benchMaintenance({ ...size, putsPerSecond: number('puts') }, runtimes);
   } else if (name === 'kubernetes') {
     const parts = partsOf(KUBERNETES_PARTS, only);
     return parts === undefined ? 2 : benchKubernetes(parts, seconds, runtimes);
@@ -203,16 +168,9 @@ async function run(name: string, values: Values): Promise<number> {
   } else if (name === 'failover') {
     const parts = partsOf(FAILOVER_PARTS, only);
     return parts === undefined ? 2 : benchFailover(parts, number('tries'));
-  } else if (name === 'operators') {
-    const parts = partsOf(OPERATOR_PARTS, only);
-    return parts === undefined ? 2 : benchOperators(parts);
-  } else if (name === 'workloads') {
-    const parts = partsOf(WORKLOAD_PARTS, only);
-    return parts === undefined ? 2 : benchWorkloads(parts);
-  } else {
-    await benchInspection(seconds);
   }
-  return 0;
+  const parts = partsOf(OPERATOR_PARTS, only);
+  return parts === undefined ? 2 : benchOperators(parts);
 }
 
 async function runWork(
@@ -229,15 +187,11 @@ async function runWork(
   return parts === undefined ? 2 : benchWork(parts, options);
 }
 
-async function runBySize(
-  name: 'sizes' | 'large',
-  { only, sizes, sides, dir: directory, gib, puts }: Values,
+async function runSizes(
+  { only, sizes, sides, dir: directory }: Values,
   beside: ClusterRun['beside'],
   runtimes: readonly Runtime[],
 ): Promise<number> {
-  if (name === 'large') {
-    return benchLarge({ gib: Number(gib), putsPerSecond: Number(puts), directory }, runtimes);
-  }
   const parts = partsOf(SIZES_PARTS, only);
   const options = { sizes: sizes.split(','), sides: RegExp(sides), directory, beside };
   return parts === undefined ? 2 : benchSizes({ ...options, parts }, runtimes);

@@ -11,20 +11,15 @@ import { NODES_PARTS } from './nodes/nodes';
 import { OPERATOR_PARTS } from './operators/operators';
 import { OVERLOAD_PARTS } from './overload/overload';
 import { SIZES_PARTS } from './sizes/sizes';
-import { STORE_PARTS } from './store/store';
-import { RETENTION_PARTS } from './updates/retention';
 import { UPDATES_PARTS } from './updates/updates';
 import { GROWTH_PARTS } from './meter/growth/parts';
 import { WORK_PARTS } from './meter/subjects';
-import { WORKLOAD_PARTS } from './workloads/workloads';
 
 /** Every benchmark and flag. */
-export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [--versions N]
-       npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
+export const USAGE = `Usage: npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                              [--node PATH]...
        npm run bench -- updates [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                                 [--node PATH]...
-       npm run bench -- retention [--only PART,...] [--node PATH]...
        npm run bench -- mixed [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
                               [--node PATH]... [--rows REGEXP]
        npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
@@ -32,15 +27,11 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
        npm run bench -- work --growth [--only PART,...] [--rows REGEXP] [--beside BUILD]...
                              [--seconds N]
-       npm run bench -- maintenance [--gib N] [--members N] [--minutes N] [--puts N]
-                                    [--node PATH]...
        npm run bench -- backup [--gib N] [--beside BUILD]... [--node PATH]...
        npm run bench -- catch-up [--only PART,...] [--gib N] [--seconds N] [--puts N]
                                  [--beside BUILD]... [--node PATH]...
        npm run bench -- sizes [--only PART,...] [--sizes SIZE,...] [--sides PATTERN] [--dir DIR]
                               [--beside BUILD]... [--node PATH]...
-       npm run bench -- large [--gib N] [--puts N] [--dir DIR] [--node PATH]
-       npm run bench -- expiry [--leases N] [--members N] [--beside BUILD]...
        npm run bench -- chores [--only PART,...] [--gib N] [--members N] [--sides PATTERN]
                                [--seconds N] [--settle N] [--leases N] [--dir DIR]
                                [--beside BUILD]... [--node PATH]...
@@ -54,20 +45,13 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
        npm run bench -- operators [--only PART,...]
        npm run bench -- library [--rounds N] [--beside BUILD]...
        npm run bench -- testing [--node PATH]...
-       npm run bench -- kind
-       npm run bench -- workloads [--only PART,...]
-       npm run bench -- inspection [--seconds N]
        npm run bench -- page [--only NAME,...] [--skip NAME,...] [--dir DIR]
 
-  store   puts on three replicas during a compaction, next to three etcd members where etcd
-          is installed (Debian: etcd-server); parts: ${Object.keys(STORE_PARTS).join(', ')}
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
           in the part requests, also over keelson's own protocol; the last needs kube-apiserver
           and h2load; parts: ${Object.keys(ETCD_PARTS).join(', ')}
   updates  keelson etcd beside etcd (from PATH) at the work that Kubernetes gives them; the last
           needs kube-apiserver; parts: ${Object.keys(UPDATES_PARTS).join(', ')}
-  retention  those updates with and without retained history, on an aged member;
-          parts: ${Object.keys(RETENTION_PARTS).join(', ')}
   mixed   each kind of read on an idle store and beside writes, on quiet and on busy cores,
           beside etcd (from PATH); the last part needs kube-apiserver;
           parts: ${Object.keys(MIXED_PARTS).join(', ')}
@@ -78,18 +62,12 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
           parts: ${Object.keys(WORK_PARTS).join(', ')}
   work --growth  the CPU time and memory of each feature at a usual size and at ten times that,
           beside the factor that its job needs; parts: ${Object.keys(GROWTH_PARTS).join(', ')}
-  maintenance  a large store under steady overwrites: keelson etcd, then etcd (from PATH)
-          with a defragmentation; needs 2.5 times the data of all members on disk
   backup  a member's backup, and a restore of etcd's backup, beside etcd and etcdctl (from PATH);
           etcdutl restores if it is there
   catch-up  how soon one of three members serves again under steady updates, beside etcd and
           etcdctl (from PATH); parts: ${Object.keys(CATCH_UP_PARTS).join(', ')}
   sizes   one member of each size, beside etcd (from PATH);
           parts: ${Object.keys(SIZES_PARTS).join(', ')}
-  large   a full member grows to three, under updates, a kill, a replacement, a delete and a
-          compaction; it checks every key, and needs 3.5 times the data on disk
-  expiry  puts and renewals while leases of 1,000 scattered keys each fall due together,
-          beside etcd (from PATH)
   chores  the longest wait of another client's put and get during each chore, beside etcd (from
           PATH); one member is filled and copied, unless --only names fill;
           parts: ${Object.keys(CHORES_PARTS).join(', ')}
@@ -108,17 +86,12 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
   library  keelson/store from its tarball beside @deno/kv, better-sqlite3 and lmdb, which npm
           installs into a temporary folder
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
-  kind    the stand-in for kind: a cluster's start, a Pod's start, and memory per Pod
-  workloads  the simulated controllers, also beside kube-controller-manager and kube-scheduler
-          (both from PATH); parts: ${Object.keys(WORKLOAD_PARTS).join(', ')}
-  inspection  what an open inspection page costs a large, busy cluster
   page    runs the commands of docs/performance.md, or those that begin with a NAME, and writes
           their tables into it; delete an output in .cache/performance/ to measure it again
 
   --only PART   these parts (default: all)
   --rows REGEXP  only the rows of mixed that match, such as "quiet: get$" or "busy: pages",
                 or of work --growth, such as "^CRDs: change"
-  --json        print JSON (store only)
   --node PATH   run keelson's servers on this Node.js; repeat it to compare several
   --beside BUILD  also measure the last release (${LAST_RELEASE}), a later git revision, or the
                 folder of a built checkout
@@ -141,16 +114,14 @@ export const USAGE = `Usage: npm run bench -- store [--only PART,...] [--json] [
                 a second that this machine sustains, and then run as many Nodes as send that
                 share of them, such as 0.2, with three Pods each
   --fs NAME     the file system of quiet, ext4 (default) or btrfs; its mkfs must be on PATH
-  --versions N  how many old versions are compacted (default 1000000)
   --tries N     how often a failover is tried (default 20)
-  --members N   on each side (default 3, and 1 for updates, mixed, maintenance and expiry;
+  --members N   on each side (default 3, and 1 for updates and mixed;
                 chores runs with 1 and then 3)
   --leases N    how many leases expire (default 80)
   --gib N       the size of the large store's values (default 8, 2 for catch-up and chores,
-                0.3 for backup, 16 for large)
+                0.3 for backup)
   --sizes SIZE  GB of values, or keys for ten million small ones (default 0,0.2,2,8)
   --sides PATTERN  only the sides whose name matches
   --dir DIR     keep the filled stores there, and use those that it has
-  --minutes N   how long it is overwritten (default 10)
-  --puts N      how many keys are overwritten in a second (default 250; for catch-up,
-                half of keelson's best rate)`;
+  --puts N      how many keys catch-up overwrites in a second (default: half of keelson's
+                best rate)`;

@@ -33,7 +33,6 @@ export async function etcdPeer(options: EtcdPeerOptions): Promise<EtcdPeer> {
     put: (key, value) => client.put(key, value),
     putAll: (pairs) => client.putAll(pairs),
     watch: (prefix, count, onEvents) => client.watch(prefix, count, onEvents),
-    compact: () => client.compact(),
     close: async () => {
       client.close();
       await options.close();

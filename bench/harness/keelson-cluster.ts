@@ -1,8 +1,4 @@
-/**
- * The three replicas of `keelson up`, but plaintext like the peer, and a client in this process.
- */
-import { NO_ID } from '../../base/encoding/hex-id';
-import { RealClock, systemRandom, WsNetwork } from '../../base/node';
+/** The replicas of `keelson up`, but plaintext like the peer. */
 import { packageVersion } from '../../base/node/package-info';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { LOCAL_DEFAULTS } from '../../setup/settings/cluster-options';
@@ -11,12 +7,8 @@ import { dataPaths, requireClusterFile, type DataPaths } from '../../setup/data-
 import type { PROFILES } from '../../runtime/replica/start-replica';
 import { startChild } from '../../supervisor/children/child-process';
 import type { SupervisedChild } from '../../supervisor/children/supervised-child';
-import { createKvClient, type KvClient } from '../../store/wire';
 import { THIS_BUILD } from './builds';
 import { etcdPeer, type EtcdPeer } from './etcd-peer';
-import { pidsOf } from './process-usage';
-import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
-import type { Pair, StorePeer } from './peer';
 
 /** Running replicas. */
 export interface Replicas {
@@ -97,37 +89,4 @@ export async function startKeelsonAsEtcd(
     members: members.map((member) => member.process),
     close,
   });
-}
-
-/** Starts three replicas and waits until they answer. */
-export async function startKeelson(): Promise<StorePeer> {
-  const { members, close } = await startReplicas('default');
-  const replicas = members.map((member) => member.process);
-  const client = createKvClient({
-    network: new WsNetwork({ security: { kind: 'plaintext' } }),
-    clock: new RealClock(),
-    random: systemRandom().random,
-    endpoints: members.map(({ address }) => address),
-  });
-  await waitFor('keelson answers', () => client.currentRevision());
-  return {
-    name: 'keelson',
-    version: packageVersion(),
-    pids: () => pidsOf(replicas),
-    put: (key, value) => putAll(client, [[key, value]]),
-    putAll: (pairs) => putAll(client, pairs),
-    compact: async () => {
-      await client.compact(await client.currentRevision());
-    },
-    close: async () => {
-      client.close();
-      await close();
-    },
-  };
-}
-
-async function putAll(client: KvClient, pairs: readonly Pair[]): Promise<void> {
-  const common = { kind: 'put', leaseId: NO_ID, withPrevious: false } as const;
-  const success = pairs.map(([key, value]) => ({ ...common, key, value }));
-  await client.txn({ compare: [], success, failure: [] });
 }

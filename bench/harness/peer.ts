@@ -13,7 +13,5 @@ export interface StorePeer {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
   /** Writes all in one transaction. */
   putAll(pairs: readonly Pair[]): Promise<void>;
-  /** Forgets all history before the present; the work itself may follow. */
-  compact(): Promise<void>;
   close(): Promise<void>;
 }

@@ -10,7 +10,6 @@ import { runLoad } from '../harness/workload';
 export const VALUE_BYTES = 8_000;
 
 const PAIRS_PER_TXN = 100;
-const KEYS_PER_DELETE = 10_000;
 /** Far larger than a compressor's window, so that the values are incompressible. */
 const NOISE_BYTES = 32 * 1024 * 1024;
 
@@ -42,13 +41,4 @@ export async function fill(
   };
   await runLoad(put, { inFlight: 4, requests });
   return requests * PAIRS_PER_TXN;
-}
-
-/** Deletes the keys from number `first` up to `end`, in ranges that etcd can hold in memory. */
-export async function deleteKeys(client: EtcdClient, first: number, end: number): Promise<void> {
-  for (let at = first; at < end; at += KEYS_PER_DELETE) {
-    const [key] = pairOf(at);
-    const [rangeEnd] = pairOf(at + KEYS_PER_DELETE);
-    await waitFor('the store accepts a deletion', () => client.deleteRange(key, rangeEnd));
-  }
 }

@@ -1,6 +1,5 @@
-/** The contents of a large store, which can be checked key by key. */
+/** The contents of a large store. */
 import { createCipheriv } from 'node:crypto';
-import { inParallel } from '../../base/async/in-parallel';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import { KV } from '../../store/etcd/proto';
@@ -11,7 +10,6 @@ import { VALUE_BYTES } from '../maintenance/data';
 
 const PAIRS_PER_TXN = 100;
 const SMALL_BYTES = 100;
-const PAGE_KEYS = 500;
 /** Far larger than a compressor's window, so that the values are incompressible. */
 const NOISE_BYTES = 32 * 1024 * 1024;
 const PREFIX = Buffer.from('/bench/large/');
@@ -64,32 +62,4 @@ export async function putMany(
     return waitFor('the store accepts a transaction', () => client.putAll(pairs));
   };
   await runLoad(put, { inFlight: 4, requests: Math.ceil(count / PAIRS_PER_TXN) });
-}
-
-/** Throws unless one member has exactly the keys from `first` on, each with its `updates`. */
-export async function checkKeys(
-  client: EtcdClient,
-  first: number,
-  updates: Uint32Array,
-): Promise<void> {
-  const { count } = await client.ask(KV.range, { ...ALL_KEYS, countOnly: true });
-  if (count !== updates.length - first) throw new Error(`The member counts ${count} keys`);
-  const checkPage = async (page: number): Promise<void> => {
-    const from = first + page * PAGE_KEYS;
-    const to = Math.min(from + PAGE_KEYS, updates.length);
-    const range = { key: keyOf(from), rangeEnd: keyOf(to), serializable: true };
-    const { kvs } = await client.ask(KV.range, range);
-    for (let number = from; number < to; number++) {
-      const found = kvs[number - from];
-      const times = updates[number] as number;
-      const isRight =
-        found !== undefined &&
-        Buffer.compare(found.key, keyOf(number)) === 0 &&
-        valueOf(number, times).equals(found.value);
-      if (!isRight) throw new Error(`Key ${number} is wrong after ${times} updates`);
-    }
-  };
-  const pages = Math.ceil((updates.length - first) / PAGE_KEYS);
-  const pending = Array.from({ length: pages }, (_, page) => page);
-  await inParallel(pending, 2, checkPage);
 }
