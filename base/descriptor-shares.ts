@@ -1,5 +1,4 @@
 /** How a process divides its limit on file descriptors, so that clients cannot take them all. */
-import { isError } from './is-error';
 
 /** Each share is a number of descriptors. */
 export interface DescriptorShares {
@@ -38,6 +37,6 @@ export function descriptorShares(limit: number, { isOnlyMember = false } = {}): 
 
 /** Whether the process or the system has reached its limit on open files. */
 export function isOutOfDescriptors(error: unknown): boolean {
-  const code = isError(error) && 'code' in error ? error.code : undefined;
+  const code = Error.isError(error) && 'code' in error ? error.code : undefined;
   return code === 'EMFILE' || code === 'ENFILE';
 }

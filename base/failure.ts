@@ -2,7 +2,6 @@
 import { InvariantError } from './assert';
 import { KeelsonError } from './error';
 import { describeWithCauses } from './thrown';
-import { isError } from './is-error';
 
 /** A failure whose message is complete for a user: what, why, and what to do. */
 export class CommandError extends Error {
@@ -11,7 +10,7 @@ export class CommandError extends Error {
 
 /** Describes an error and its causes for a user, and says so if it is a bug in keelson. */
 export function describeFailure(error: unknown): string {
-  if (!isError(error)) return String(error);
+  if (!Error.isError(error)) return String(error);
   if (error instanceof CommandError) return error.message;
   const text = describeWithCauses(error);
   if (error instanceof KeelsonError) return text;

@@ -1,5 +1,4 @@
 /** Recognizes a full disk. An exhausted quota counts as one. */
-import { isError } from './is-error';
 
 /** `EDQUOT` on Linux and on macOS, where the other number is unused. Node.js has no code for it. */
 const QUOTA_ERRNOS: readonly unknown[] = [-122, -69];
@@ -11,6 +10,6 @@ export function isOverQuota(error: object): boolean {
 
 /** Whether a system call failed with `ENOSPC` or `EDQUOT`. */
 export function isNoSpace(error: unknown): boolean {
-  if (!isError(error)) return false;
+  if (!Error.isError(error)) return false;
   return ('code' in error && error.code === 'ENOSPC') || isOverQuota(error);
 }

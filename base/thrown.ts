@@ -1,6 +1,5 @@
 /** What a user's code throws can be anything. Even `String` and `instanceof` may throw for it. */
 import { isOverQuota } from './no-space';
-import { isError } from './is-error';
 
 /** Like `String`, but never throws. */
 export function describeThrown(value: unknown): string {
@@ -18,7 +17,7 @@ export function describeThrown(value: unknown): string {
 /** The value if it is an `Error`, or else an `Error` with it as the cause. Never throws. */
 export function toError(value: unknown): Error {
   try {
-    if (isError(value)) return value;
+    if (Error.isError(value)) return value;
   } catch {
     // A proxy that is revoked, or whose trap has thrown.
   }

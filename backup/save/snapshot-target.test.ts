@@ -2,8 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
-import { zipSync } from 'fflate';
+import { createZipArchiveSync, gzipSync, ZipEntry } from 'node:zlib';
 import t from 'tap';
 import type { Link, LinkHandler, Network } from '../../base/ports/network';
 import { ManualClock } from '../../base/test-support/manual-clock';
@@ -126,7 +125,7 @@ t.test('any other file needs --force', async (t) => {
     key: noise.toString('base64'),
     gz: gzipSync(notes),
     tgz: gzipSync(tarOf(snapshot)),
-    zip: Buffer.from(zipSync({ backup: snapshot })),
+    zip: Buffer.concat([...createZipArchiveSync([ZipEntry.createSync('backup', snapshot)])]),
     truncated: Buffer.from([0x1f, 0x8b, 0xff, 0xff]),
     openssl: withNoise('Salted__'),
     binaryKey: noise,

@@ -1,6 +1,5 @@
 /** The closed table of errors from the Node adapters (network addresses, directories, keys). */
 import { KeelsonError, type KeelsonErrorOptions } from '../error';
-import { isError } from '../is-error';
 
 /** What each code means for a caller that could try again. */
 export const NODE_ERRORS = {
@@ -30,6 +29,6 @@ export function nodeError<Code extends NodeErrorCode>(
 
 /** The system's code of a failed call (`ENOENT`, …), or undefined for anything else. */
 export function systemCode(error: unknown): string | undefined {
-  if (!isError(error) || !('code' in error)) return undefined;
+  if (!Error.isError(error) || !('code' in error)) return undefined;
   return typeof error.code === 'string' ? error.code : undefined;
 }

@@ -21,7 +21,6 @@ import {
 } from './segment';
 import { StableLog } from './stable-log';
 import { describeUnreached, findUnreached, readSyncedEnds, type SyncedEnd } from './synced-end';
-import { isError } from '../../base/is-error';
 
 /** The contents and condition of one segment file. */
 export interface SegmentReport {
@@ -185,7 +184,7 @@ function replayBatches(replay: Replay, { name, batches }: SegmentReport): LogDam
     try {
       replay.apply(name, batch);
     } catch (error) {
-      return { name, at: batch.start, what: isError(error) ? error.message : 'unreadable' };
+      return { name, at: batch.start, what: Error.isError(error) ? error.message : 'unreadable' };
     }
   }
   return undefined;

@@ -16,7 +16,6 @@ import {
 } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { AuthorityRequest, CertificateRequest, CertifiedKey } from './certificate-request';
-import { isError } from '../../is-error';
 
 export type { AuthorityRequest, CertificateRequest, CertifiedKey };
 
@@ -84,7 +83,7 @@ export function certificateFault(
       ? undefined
       : `missing subject alternative names: ${missing.join(', ')}`;
   } catch (error) {
-    return `invalid certificate or key (${isError(error) ? error.message : String(error)})`;
+    return `invalid certificate or key (${Error.isError(error) ? error.message : String(error)})`;
   }
 }
 

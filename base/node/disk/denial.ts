@@ -6,7 +6,6 @@ import { fsyncSync, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { dirname } from 'node:path';
 import { quoteForShell } from '../../encoding/shell';
-import { isError } from '../../is-error';
 import { describeWithCauses } from '../../thrown';
 import { systemCode } from '../errors';
 
@@ -41,7 +40,7 @@ export function maySync(): boolean {
 
 /** Appends the remedy to the message of a denial. The error keeps its class and its code. */
 export function explainDenial<Thrown>(error: Thrown): Thrown {
-  if (!isError(error)) return error;
+  if (!Error.isError(error)) return error;
   const { message, stack } = error;
   const remedy = remedyFor(describeWithCauses(error));
   if (remedy === undefined || message.includes(remedy)) return error;

@@ -19,7 +19,6 @@ import {
 import { join, resolve } from 'node:path';
 import { assert } from '../../assert';
 import type { KeelsonError } from '../../error';
-import { isError } from '../../is-error';
 import type { Cancel, Clock } from '../../ports/clock';
 import { nodeError, systemCode } from '../errors';
 
@@ -161,7 +160,7 @@ export class HeldDirectory {
   /** Returns the loss if there is one, or else `error`, with the user's paths in its texts. */
   explain(error: unknown): unknown {
     const seen = new Set<unknown>();
-    for (let each = error; isError(each) && !seen.has(each); each = each.cause) {
+    for (let each = error; Error.isError(each) && !seen.has(each); each = each.cause) {
       seen.add(each);
       for (const field of ['message', 'stack', 'path', 'dest']) {
         const text: unknown = Reflect.get(each, field);

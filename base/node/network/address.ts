@@ -1,7 +1,6 @@
 /** Parses and formats `host:port` for flags, files and messages. IPv6 hosts are in brackets. */
 import { nodeError, systemCode } from '../errors';
 import type { KeelsonError } from '../../error';
-import { isError } from '../../is-error';
 
 /** The two parts of an address. */
 export interface HostPort {
@@ -37,7 +36,7 @@ export function isLoopback(address: string): boolean {
 /** The failure to listen on an address, with a sentence a user can act on. */
 export function listenError(address: string, error: unknown): KeelsonError {
   const code = systemCode(error);
-  const message = isError(error) ? error.message : String(error);
+  const message = Error.isError(error) ? error.message : String(error);
   if (code === 'EADDRINUSE') {
     return nodeError(
       'NETWORK_ADDRESS_IN_USE',

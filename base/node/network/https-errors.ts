@@ -4,7 +4,6 @@ import { isIP } from 'node:net';
 import { HttpsError } from '../../ports/https-client';
 import { formatAddress, type HostPort } from './address';
 import { systemCode } from '../errors';
-import { isError } from '../../is-error';
 
 const CONNECT_ERRORS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
@@ -43,7 +42,7 @@ export function isCertificateError(error: unknown): boolean {
 
 function describe(error: unknown, peer: HostPort): string {
   const code = systemCode(error) ?? '';
-  const message = isError(error) ? error.message : String(error);
+  const message = Error.isError(error) ? error.message : String(error);
   const address = formatAddress(peer);
   const connectError = CONNECT_ERRORS[code];
   if (connectError !== undefined) return `dial tcp ${address}: connect: ${connectError}`;
