@@ -1,4 +1,4 @@
-# An image that takes the place of etcd's: see docs/store/replacing-etcd.md.
+# An image that takes the place of etcd's: see docs/store/leaving-etcd.md.
 # BASE is Debian or Ubuntu with Node.js and npm.
 ARG BASE=node:26-trixie-slim
 

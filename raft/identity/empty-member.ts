@@ -238,7 +238,7 @@ function lostAll(own: EmptyMember, { reports, emptied, backups }: View): string 
   const restore =
     `${loss} restore all members from one and the same file. ` +
     'If they name different files, compare those with keelson snapshot inspect. ' +
-    `Add the flags that docs/store/recovery.md names to keelson snapshot restore ${backup}`;
+    `Add the flags that docs/store/backups.md names to keelson snapshot restore ${backup}`;
   if (!own.mayFound) return `${restore}. ${startOver}, with another --backup-dir`;
   return (
     `${restore}. To start empty on purpose, move the cluster's backups aside, or set another ` +

@@ -82,7 +82,7 @@ import { transact, Values, type Transaction, type ValuesHost } from './values/va
 import { watchOf, type Watch } from './watch';
 import { webLocksOf, type WebLocks } from './web-locks';
 
-/** A connection to a cluster's store. See docs/store/store-client.md. */
+/** A connection to a cluster's store. See docs/store/library.md. */
 export class StoreClient extends MemberCalls implements KvClient {
   /** The lease calls of the connected replica, which rejects them unless it leads. */
   readonly atLeader: LeaseClocks = {
@@ -113,7 +113,7 @@ export class StoreClient extends MemberCalls implements KvClient {
     this.#values = { kv, clock, closing: this.#closing.signal, transactions };
   }
 
-  /** A typed view of the keys under a prefix, with JSON values. See docs/store/values.md. */
+  /** A typed view of the keys under a prefix, with JSON values. See docs/store/library.md. */
   values<Value = unknown, Input = Value>(
     prefix: string,
     options: ValuesOptions<Value, Input> = {},

@@ -18,7 +18,7 @@ function sharedFlags(): Readonly<Record<string, readonly Option[]>> {
 
 /** The command lines that commander does not parse, and the guides that explain their flags. */
 const FOREIGN: Readonly<Record<string, { readonly help: string; readonly guide: string }>> = {
-  etcd: { help: ETCD_HELP, guide: '../store/replacing-etcd.md#settings' },
+  etcd: { help: ETCD_HELP, guide: '../store/leaving-etcd.md#settings' },
   kind: { help: KIND_HELP, guide: '../kubernetes/kind.md#options' },
 };
 

@@ -24,7 +24,7 @@ export const OUTLINES: readonly Outline[] = [
     entry: 'keelson/store',
     introduction:
       '`openStore` runs a store inside your program, and `connectStore` connects to a cluster. ' +
-      '[The store client](../store/store-client.md) has examples. An id such as S24 names one ' +
+      '[The library](../store/library.md) has examples. An id such as S24 names one ' +
       'of the [store rules](../../store/RULES.md).',
     first: [
       'openStore',

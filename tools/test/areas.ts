@@ -123,8 +123,12 @@ export const ROWS: readonly Row[] = [
 
   // Tests of other areas follow these pages.
   ['README.md', 'docs', 'commands'],
-  ['docs/store/replacing-etcd.md', 'docs', 'etcd'],
-  ['docs/store/machines.md', 'docs', 'commands'],
+  ['docs/store/leaving-etcd.md', 'docs', 'etcd'],
+  ['docs/store/recovery.md', 'docs', 'etcd'],
+  ['docs/store/running.md', 'docs', 'commands'],
+  ['docs/store/members.md', 'docs', 'commands'],
+  ['docs/store/backups.md', 'docs', 'commands'],
+  ['docs/store/certificates.md', 'docs', 'commands'],
   ['docs/upgrading.md', 'docs', 'commands'],
   ['docs/kubernetes/kind.md', 'docs', 'commands'],
   ['docs/kubernetes/compatibility.md', 'docs', 'apiserver'],

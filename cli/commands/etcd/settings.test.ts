@@ -354,7 +354,7 @@ t.test('a TLS setting is applied, rejected or named in a warning', (t) => {
 });
 
 t.test('the manual names every setting that is honoured or rejected', (t) => {
-  const page = readFileSync(join(packageRoot(), 'docs/store/replacing-etcd.md'), 'utf8');
+  const page = readFileSync(join(packageRoot(), 'docs/store/leaving-etcd.md'), 'utf8');
   const isNamed = (name: string) =>
     [name, name.replace(/^(experimental|peer)-/, '')].some((each) =>
       new RegExp(`\`(--)?${each}[\`=]`).test(page),

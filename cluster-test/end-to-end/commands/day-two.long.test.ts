@@ -112,7 +112,7 @@ t.test('unchanged clients outlast the life of a cluster', { skip, timeout: 900_0
       .trim();
 
   for (const host of ['admin', A, B, C]) hosts.install(host, releasedCommand(LAST_RELEASE));
-  await hosts.follow('Starting');
+  await hosts.follow('On several machines');
   await startClients(hosts);
   const [last, current] = [RELEASE_NUMBER - 1, RELEASE_NUMBER].map(releaseName);
   hosts.install('admin', KEELSON);

@@ -1,4 +1,4 @@
-/** Follows docs/store/machines.md, command by command, on hosts at 127.0.0.x. `day-two` restores. */
+/** Follows the manual for several machines, on hosts at 127.0.0.x. `day-two` restores. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
@@ -59,7 +59,7 @@ const printedCommand = (output: string) => /^Start it with: (.+)$/m.exec(output)
 
 t.test('start, renew, lose a host and replace it', onLinux, async (t) => {
   const { hosts, served, issued } = await setUp(t);
-  t.match(await hosts.follow('Starting'), /^[abc] +leader .*configmap\/hello created/ms);
+  t.match(await hosts.follow('On several machines'), /^[abc] +leader .*configmap\/hello created/ms);
   await hosts.logged(A, /leader changed .*leader=[abc]/);
 
   await hosts.powerOff(C);
@@ -120,7 +120,7 @@ if (isLongRun) {
   t.test('lost quorum, lost data, a reused name, a move and a removal', onLinux, async (t) => {
     const { hosts } = await setUp(t);
     const member = (args: string) => hosts.run('admin', `keelson member ${args} --data-dir prod`);
-    await hosts.follow('Starting');
+    await hosts.follow('On several machines');
     await Promise.all([hosts.powerOff(B), hosts.powerOff(C)]);
     hosts.server(A).log = '';
     await hosts.logged(A, /no leader: cannot reach a quorum .*unreachable=.?(b,c|c,b)/);

@@ -1,5 +1,5 @@
 /**
- * Runs the `console` blocks of docs/store/machines.md. Each host is a directory and a loopback
+ * Runs the manual's `console` blocks for several machines. Each host is a directory and a loopback
  * address: 10.0.0.N becomes 127.0.0.(N + 1), the ports become free ones, and `scp` becomes `cp`.
  * On a `HostNetwork`, the addresses and ports are the manual's.
  */
@@ -13,6 +13,11 @@ import { packageRoot } from '../../../base/node/package-info';
 import { findKubectl } from '../../launch/kubectl';
 import { eventually, KEELSON } from '../../launch/process-cluster';
 import { HostNetwork } from './host-network';
+
+/** The pages with procedures for several machines. */
+const PAGES = ['running', 'members', 'backups', 'certificates'].map(
+  (name) => `docs/store/${name}.md`,
+);
 
 /** A command that stays in the foreground. */
 export interface Server {
@@ -148,10 +153,12 @@ export class ManualHosts {
   }
 }
 
-/** The text under a heading of the manual. */
-export function sectionOf(heading: string, page = 'docs/store/machines.md'): string {
-  const manual = readFileSync(join(packageRoot(), page), 'utf8');
-  return manual.split('\n## ').find((text) => text.startsWith(`${heading}\n`)) ?? '';
+/** The text under a heading of this page, or of any page for several machines. */
+export function sectionOf(heading: string, page?: string): string {
+  const sections = (page === undefined ? PAGES : [page]).flatMap((path) =>
+    readFileSync(join(packageRoot(), path), 'utf8').split('\n## '),
+  );
+  return sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
 }
 
 /** Each has the host and the command. */

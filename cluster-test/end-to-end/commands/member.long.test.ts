@@ -1,5 +1,5 @@
 /**
- * Goal: the procedure in docs/store/operations.md works with real processes under load. A
+ * Goal: the procedure in docs/store/members.md works with real processes under load. A
  * permanently lost member is replaced, then the leader is removed, and clients see only delays.
  * Method: clients write, read and watch throughout, and their history is checked afterwards.
  */

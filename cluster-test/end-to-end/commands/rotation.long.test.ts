@@ -1,7 +1,7 @@
 /**
- * Rotates the CAs of real processes under writes: on three hosts as docs/store/machines.md says,
- * and under `keelson up`. Clients never retry, and pick up new credentials as a restarted one
- * would.
+ * Rotates the CAs of real processes under writes: on three hosts as docs/store/certificates.md
+ * says, and under `keelson up`. Clients never retry, and pick up new credentials as a restarted
+ * one would.
  */
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -75,7 +75,7 @@ t.test('three hosts: no request fails, and a leaked bundle is rejected', onLinux
     await hosts.close();
     rmSync(root, { recursive: true });
   });
-  await hosts.follow('Starting');
+  await hosts.follow('On several machines');
   await hosts.powerOff(C);
   const replaced = await hosts.follow('Replacing a lost machine');
   t.match(replaced, /now rejects the certificates of c.*keelson certs rotate trust/s);

@@ -1,6 +1,6 @@
 /**
  * Takes three members from plaintext to mutual TLS, new URLs and a new CA, by the steps of
- * docs/store/reconfiguration.md. A real kube-apiserver writes throughout, and no request may fail.
+ * docs/store/certificates.md. A real kube-apiserver writes throughout, and no request may fail.
  */
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Follows docs/store/replacing-etcd.md, command by command, on a real etcd with TLS and users. */
+/** Follows docs/store/leaving-etcd.md, command by command, on a real etcd with TLS and users. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -14,9 +14,11 @@ import { SystemdHost } from './systemd-host';
 
 t.setTimeout(900_000);
 
-const PAGE = readFileSync(join(packageRoot(), 'docs/store/replacing-etcd.md'), 'utf8');
+const SECTIONS = ['docs/store/leaving-etcd.md', 'docs/store/recovery.md'].flatMap((page) =>
+  readFileSync(join(packageRoot(), page), 'utf8').split(/^## /m),
+);
 const MOVE = 'Moving a cluster';
-const RECOVERY = 'Recovering from a lost quorum';
+const RECOVERY = 'Forcing a new cluster';
 const BACK = 'Going back to etcd';
 const USERS = [
   'user add root:secret',
@@ -129,7 +131,7 @@ async function follow(
   step: number,
   { prelude = '', added }: Session = {},
 ): Promise<string[]> {
-  const section = PAGE.split(/^## /m).find((each) => each.startsWith(heading))!;
+  const section = SECTIONS.find((each) => each.startsWith(heading))!;
   const text = section.split(/^(?=\d\. )/m)[step]!;
   const execStart = /^ *ExecStart=(.+)$/m.exec(text)?.[1];
   if (execStart !== undefined) for (const host of members) host.execStart = execStart;

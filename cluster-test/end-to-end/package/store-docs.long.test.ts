@@ -1,6 +1,6 @@
 /**
- * The TypeScript samples of store-client.md and values.md, also those of each release, compile
- * against the built declarations. `upgrade/samples-programs.long.test.ts` runs all samples, each in
+ * The TypeScript samples of the library's pages, also those of the last release, compile against
+ * the built declarations. `upgrade/samples-programs.long.test.ts` runs all samples, each in
  * one process. The recipes for three processes run here.
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -69,7 +69,7 @@ t.test('each tick of the schedule runs once among three processes', async (t) =>
 t.test('the samples compile', async (t) => {
   const project = t.testdir({ 'package.json': '{}', 'types.mts': TYPE_CHECKS });
   const pages = readPages().filter(({ path }) =>
-    ['store-client.md', 'values.md'].includes(basename(path)),
+    /\/store\/(library|store-client|values)\.md$/.test(path),
   );
   t.ok(pages.length > 0);
   for (const page of pages) {

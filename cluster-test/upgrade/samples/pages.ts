@@ -24,9 +24,17 @@ export function readPages(): readonly Page[] {
   return [...pagesOf(LAST_RELEASE, releaseManual(LAST_RELEASE)), ...current];
 }
 
-/** All pages but those that tests of their own follow from block to block. */
+/**
+ * All pages but those that tests of their own follow from block to block. A program that dials the
+ * manual's machines is left out too: `day-two.long.test.ts` runs it in a network that has them.
+ */
 export function readSamplePages(): readonly Page[] {
-  return readPages().filter(({ path }) => !/\/(tutorial|control-plane|machines)\.md$/.test(path));
+  return readPages()
+    .filter(({ path }) => !/\/(tutorial|control-plane|machines)\.md$/.test(path))
+    .map((page) => ({
+      ...page,
+      programs: page.programs.filter((code) => !code.includes("'10.0.0.1:")),
+    }));
 }
 
 /** Whether each sample is a whole program, and not a fragment. */

@@ -1,4 +1,4 @@
-/** `restoreStore`, by the steps of "Restoring members" in replicating.md. */
+/** `restoreStore`, by the steps of "In the library" in docs/store/backups.md. */
 import {
   mkdirSync,
   readdirSync,

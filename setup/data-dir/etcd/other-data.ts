@@ -55,7 +55,7 @@ export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefine
     throw new CommandError(
       `${dataDir} holds etcd's data, and keelson does not start empty over it. Stop etcd. In a ` +
         'cluster, restore all members from one snapshot file, as ' +
-        'docs/store/replacing-etcd.md describes. ' +
+        'docs/store/leaving-etcd.md describes. ' +
         `To convert this directory, run \`${restoreCommand(dataDir, flags)}\`.`,
     );
   }

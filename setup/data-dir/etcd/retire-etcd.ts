@@ -17,7 +17,7 @@ export const RETIRED = 'member.before-keelson';
 
 const NOTICE = `This data directory belongs to keelson etcd, and its current data is in keelson/.
 This file keeps etcd from starting here, empty or with the outdated ${RETIRED}/.
-To go back to etcd, see docs/store/replacing-etcd.md in the keelson package.
+To go back to etcd, see docs/store/leaving-etcd.md in the keelson package.
 `;
 
 /** Whether `member` is etcd's folder, and not the file that replaces it. */

@@ -1,4 +1,4 @@
-/** The options and results of typed values. See docs/store/values.md. */
+/** The options and results of typed values. See docs/store/library.md. */
 import type { StoreError } from '../../errors';
 import type { Revision } from '../../kv';
 import type { BytesInput } from '../keys';

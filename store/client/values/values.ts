@@ -1,4 +1,4 @@
-/** A typed view of a prefix, and transactions across views. See docs/store/values.md. */
+/** A typed view of a prefix, and transactions across views. See docs/store/library.md. */
 import { checkArgument, checkFields, FUNCTION } from '../../../base/arguments/check-fields';
 import { prepareRejections } from '../../../base/async/rejections';
 import { utf8 } from '../../../base/encoding/bytes';

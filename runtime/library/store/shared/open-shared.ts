@@ -1,4 +1,4 @@
-/** The form of `openStore` that any number of processes open at once. See docs/store/values.md. */
+/** The form of `openStore` that any number of processes open at once. See docs/store/library.md. */
 import { hasCode } from '../../../../base/error';
 import { maySync } from '../../../../base/node/disk/denial';
 import { RealClock } from '../../../../base/node/real-clock';
