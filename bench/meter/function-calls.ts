@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { SourceMap, type SourceMapPayload } from 'node:module';
+import { firstWhere } from '../../base/collections/binary-search';
 
 /** How often one function ran. */
 export interface FunctionCalls {
@@ -24,7 +25,7 @@ function fileFinder(path: string): FileFinder {
   const map = new SourceMap(JSON.parse(readFileSync(`${path}.map`, 'utf8')) as SourceMapPayload);
   const lineStarts = [...source.matchAll(/^/gm)].map(({ index }) => index);
   return (offset) => {
-    const line = lineStarts.findLastIndex((start) => start <= offset);
+    const line = firstWhere(0, lineStarts.length, (at) => (lineStarts[at] ?? 0) > offset) - 1;
     const entry = map.findEntry(line, offset - (lineStarts[line] ?? 0));
     return 'originalSource' in entry ? entry.originalSource.replace('../../', '') : undefined;
   };
