@@ -42,7 +42,6 @@ export class CheckedReader extends Reader {
   readonly #options: DecodeOptions;
   #current: OpenMessage | undefined;
   #sharedCopy: Uint8Array | undefined;
-  #lastTag = 0;
   #messages = 0;
   #values = 0;
 
@@ -62,11 +61,11 @@ export class CheckedReader extends Reader {
     const parent = this.#current;
     const depth = parent === undefined ? 0 : parent.depth + 1;
     if (depth > DEPTH_MAX) throw new RangeError('nested too deep');
-    const { childrenMax = Infinity } = this.#options;
+    const { childrenMax = Infinity, itemsMax = Infinity } = this.#options;
     if (parent !== undefined && ++parent.children > childrenMax) {
       throw new RangeError(`too many nested messages (the limit is ${childrenMax})`);
     }
-    this.#requireAtMost(++this.#messages);
+    if (++this.#messages > itemsMax) throw tooManyItems(itemsMax);
     this.#current = { type, parent, depth, children: 0 };
   }
 
@@ -74,15 +73,10 @@ export class CheckedReader extends Reader {
     this.#current = this.#current?.parent;
   }
 
-  override tag(): number {
-    this.#lastTag = super.tag();
-    return this.#lastTag;
-  }
-
   override raw(start: number, end: number): Uint8Array {
-    this.#requireAtMost(++this.#values);
-    const { copiesBytes, sharesBytesIn } = this.#options;
-    if (copiesBytes !== true) return super.raw(start, end);
+    const { copiesBytes, sharesBytesIn, itemsMax = Infinity } = this.#options;
+    if (++this.#values > itemsMax) throw tooManyItems(itemsMax);
+    if (copiesBytes !== true) return this.buf.subarray(start, end);
     const container = this.#current?.parent?.type;
     if (container && sharesBytesIn?.includes(container) === true) {
       this.#sharedCopy ??= new Uint8Array(this.buf);
@@ -93,9 +87,10 @@ export class CheckedReader extends Reader {
   }
 
   /** Called for an unknown field, and also for a known one that has the wrong wire type. */
-  override skipType(wireType: number): Reader {
-    const number = this.#lastTag >>> 3;
+  override skipType(wireType: number, _depth?: number, given = 0): Reader {
     const type = this.currentType as MessageDescriptor;
+    // The decoder of a message without fields passes the whole tag.
+    const number = type.fields.length === 0 ? given >>> 3 : given;
     if (wireType === START_GROUP || type.fields.some((field) => field.number === number)) {
       throw new RangeError(`wrong wire type ${wireType} for field ${number}`);
     }
@@ -104,10 +99,8 @@ export class CheckedReader extends Reader {
     }
     return super.skipType(wireType, 0, number);
   }
+}
 
-  #requireAtMost(items: number): void {
-    const { itemsMax } = this.#options;
-    if (itemsMax === undefined || items <= itemsMax) return;
-    throw new TooManyItemsError(`too many items (the limit is ${itemsMax})`);
-  }
+function tooManyItems(itemsMax: number): Error {
+  return new TooManyItemsError(`too many items (the limit is ${itemsMax})`);
 }

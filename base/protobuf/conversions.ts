@@ -33,7 +33,7 @@ export function encodeCounter(value: number, field: string): number {
 
 /** Rejects a value that a number cannot hold exactly. */
 export function decodeCounter(value: Long | number, field: string): number {
-  const number = toNumber(requireLong(value));
+  const number = toNumber(value);
   if (isCounter(number)) return number;
   throw new RangeError(`${field} exceeds 2^53-1`);
 }
@@ -49,7 +49,7 @@ export function encodeInteger(value: number, field: string): number {
  * revision 2^63-1 is still in the future, and such a TTL is still too long.
  */
 export function decodeInteger(value: Long | number): number {
-  const number = toNumber(requireLong(value));
+  const number = toNumber(value);
   if (Number.isSafeInteger(number)) return number;
   return Math.sign(number) * Number.MAX_SAFE_INTEGER;
 }
@@ -99,8 +99,9 @@ export function cached(codec: GeneratedCodec): Omit<GeneratedCodec, 'describe'> 
   };
 }
 
-function toNumber({ low, high, unsigned }: Long): number {
-  if (high === 0) return low >>> 0;
+function toNumber(value: Long | number): number {
+  if (typeof value === 'object' && value.high === 0) return value.low >>> 0;
+  const { low, high, unsigned } = requireLong(value);
   return (unsigned ? high >>> 0 : high) * 2 ** 32 + (low >>> 0);
 }
 

@@ -1,7 +1,7 @@
 /**
  * The JavaScript of a generated module. protobufjs generates the functions that read and write the
- * wire format, and they are emitted unchanged. Around each goes a conversion between its form of a
- * message (`raw`: `.proto` names, `Long`, absent fields) and ours (`message`).
+ * wire format. Around each goes a conversion between its form of a message (`raw`: `.proto` names,
+ * `Long`, absent fields) and ours (`message`).
  */
 import { decoder, encoder, Type } from 'protobufjs';
 import type { Enum, Field, OneOf, Service } from 'protobufjs';
@@ -10,6 +10,9 @@ import { enumLiterals, plainProperties, propertyOf, taggedOneofs } from './prope
 import type { Property } from './properties';
 import { camelCase, hasOption, isOwnFormat, type Schema } from './schema';
 
+/** A call for each field that is set. `raw` is a literal with every field, so it always passes. */
+const OWN_CHECK = /&&Object\.hasOwnProperty\.call\(m,"\w+"\)/g;
+
 /** `root` is the path from the module to the project root. */
 export function moduleCode({ messages, enums, services }: Schema, root: string): string {
   return [
@@ -17,7 +20,9 @@ export function moduleCode({ messages, enums, services }: Schema, root: string):
     `const { Reader, Writer, util } = require('protobufjs/minimal');`,
     `const { EMPTY_BYTES } = require('${root}/base/encoding/bytes');`,
     `const { NO_ID } = require('${root}/base/encoding/hex-id');`,
-    `const { convert, MessageType } = require('${root}/base/protobuf');`,
+    `const { convert: conversions, MessageType } = require('${root}/base/protobuf');`,
+    // A module's exports are getters, which each field would call.
+    `const convert = { ...conversions };`,
     ...enums.map(enumCode),
     // Declared first, because messages can contain each other.
     ...messages.map(({ name }) => `const ${name}$codec = {};`),
@@ -38,7 +43,7 @@ function messageCode(type: Type): string {
 const ${name} = exports.${name} = new MessageType('${fullName.slice(1)}', ${name}$codec);
 {
   const types = [${fieldsArray.map(nestedCodec).join(', ')}];
-  const encode = ${encoder(type).toString()};
+  const encode = ${encoder(type).toString().replaceAll(OWN_CHECK, '')};
   const decode = ${decoder(type).toString()};
   ${name}$codec.encode = ${encodeFunction(type)};
   ${name}$codec.decode = ${decodeFunction(type)};
