@@ -60,7 +60,8 @@ export class Counter {
   }
 
   increment(labels: readonly string[] = [], by = 1): void {
-    this.#metric.labels(...labels).inc(by);
+    const metric = this.#metric;
+    if (!tryIncrement(metric, seriesKey(metric, labels), by)) metric.labels(...labels).inc(by);
   }
 
   /** Mirrors a total that is counted elsewhere. */
@@ -166,7 +167,9 @@ export class Histogram {
   }
 
   observe(labels: readonly string[], value: number): void {
-    this.#metric.labels(...labels).observe(value);
+    const metric = this.#metric;
+    if (tryObserve(metric, seriesKey(metric, labels), this.#boundKeys, value)) return;
+    metric.labels(...labels).observe(value);
   }
 
   /** Returns the number of observations. */

@@ -27,6 +27,8 @@ interface Internals {
 /** @internal The key under which the series with these label values is stored. */
 export function seriesKey(metric: Metric, values: readonly string[]): string {
   const { labelNames, sortedLabelNames } = metric as unknown as Internals;
+  // No series has this key, so an update gets prom-client's error.
+  if (values.length !== labelNames.length) return '?';
   let key = '';
   for (const name of sortedLabelNames) key += `${name}:${values[labelNames.indexOf(name)] ?? ''},`;
   return key;
