@@ -73,10 +73,10 @@ export class MemberPeers {
 
   /** Updates the peers if the table has changed. Throws if it has learnt of another own log. */
   update(): void {
-    const { memberId, own, table, seeds, transport, onChange } = this.#options;
     const before = this.#table;
-    this.#table = table();
+    this.#table = this.#options.table();
     if (this.#table === before) return;
+    const { memberId, own, seeds, transport, onChange } = this.#options;
     // A leader may send the record before it applies that, and rejects this member. Its promotion
     // follows, and it would then count its own vote (R66).
     const isNews = logIn(before, memberId) === undefined;

@@ -65,16 +65,12 @@ export interface RecordHeader {
 
 /** Bytes that a record with this payload takes. */
 export function recordBytes(payloadLength: number): number {
-  return RECORD_HEADER_BYTES + align8(payloadLength);
+  return RECORD_HEADER_BYTES + Math.ceil(payloadLength / 8) * 8;
 }
 
 /** Rounds up to a sector. */
 export function alignSector(length: number): number {
   return Math.ceil(length / SECTOR_BYTES) * SECTOR_BYTES;
-}
-
-function align8(length: number): number {
-  return Math.ceil(length / 8) * 8;
 }
 
 /** The header fields that the caller supplies to {@link BatchBuffer.append}. */
