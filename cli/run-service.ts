@@ -18,6 +18,7 @@ import { explainDenial } from '../base/node/disk/denial';
 import { throttleWarnings } from '../base/node/log/throttled-logger';
 import { ownDirectory } from '../setup/data-dir/own-directories';
 import type { LogOptions } from '../setup/settings/options';
+import { optimizeEarly } from '../runtime/process-tuning';
 import type { RunningService, ServiceContext } from '../runtime/service';
 import {
   openChildChannel,
@@ -111,6 +112,7 @@ async function serve(
   const { addresses, metrics } = service;
   channel.tell({ kind: 'ready', addresses, ...(metrics !== undefined && { metrics }) });
   logger.info('ready', { address: addresses.join(' ') });
+  optimizeEarly();
   const never = new Promise<void>(() => undefined);
   await Promise.race([stopped, service.ended ?? never]);
   logger.info('stopping');

@@ -79,6 +79,21 @@ t.test("the larger an API server's heap, the less it may grow", async (t) => {
   t.equal(await percents('--heap-growing-percent=30'), null, 'a flag wins');
 });
 
+t.test('a server optimizes a function after few calls, unless a flag says when', async (t) => {
+  const isOptimized = async (tune: string, ...flags: string[]): Promise<boolean> => {
+    const program = `${tune}; function handle(a) { return a.b + 1; }
+      Array.from({ length: 300 }, () => ({ b: 1 })).forEach(handle);`;
+    const args = ['--trace-opt', ...flags];
+    const all = [...args, '-e', `process.execArgv = ${JSON.stringify(args)}; ${program}`];
+    const { stdout } = await promisify(execFile)(process.execPath, all, { env: {} });
+    return /marking .*JSFunction handle /.test(stdout);
+  };
+  const tune = `${MODULE}.optimizeEarly()`;
+  t.equal(await isOptimized(''), false);
+  t.equal(await isOptimized(tune), process.versions.v8.startsWith('14.'));
+  t.equal(await isOptimized(tune, '--invocation-count-for-maglev=400'), false, 'a flag wins');
+});
+
 t.test('scavenges free short-lived buffers', async (t) => {
   const program = `${MODULE}.limitHeapGrowth();
     (async () => {
