@@ -1,4 +1,4 @@
-/** keelson's own routes under `/keelson/v1/` (layer 8). See docs/kubernetes/faults.md. */
+/** keelson's own routes under `/keelson/v1/` (layer 8). See docs/kubernetes/any-language.md. */
 export { Control, type ControlOptions, type ControlParts } from './control';
 export { matchValues } from './match';
 export { oneOf } from './query';

@@ -6,7 +6,7 @@ import { startTestApi, type TestApi, type TestBody } from './test-api';
 interface Verdicts {
   /** What kube-apiserver, by default 1.34, ends with. */
   readonly kubernetes: unknown;
-  /** What keelson ends with, if docs/kubernetes/compatibility.md lists a difference. */
+  /** What keelson ends with, if apiserver/DETAILS.md lists a difference. */
   readonly keelson?: unknown;
   readonly options?: Partial<ApiServerOptions>;
 }

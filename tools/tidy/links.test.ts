@@ -10,6 +10,9 @@ const read = (path: string) => readFileSync(join(root, path), 'utf8');
 const proseOf = (page: string) => read(page).replace(/^```[^]*?^```/gm, '');
 
 const pages = [
+  'apiserver/DETAILS.md',
+  'testing/explore/DETAILS.md',
+  'workloads/DETAILS.md',
   ...readdirSync(root),
   ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).map((name) =>
     join('docs', name),

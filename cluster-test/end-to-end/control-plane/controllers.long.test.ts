@@ -1,7 +1,4 @@
-/**
- * The real controller manager and scheduler on keelson, set up as in
- * docs/kubernetes/configuration.md.
- */
+/** The real controller manager and scheduler on keelson, set up as in workloads/DETAILS.md. */
 import t from 'tap';
 import { eventually, ProcessCluster } from '../../launch/process-cluster';
 import { missingPrograms, runControllerManager, runScheduler } from '../../launch/programs';

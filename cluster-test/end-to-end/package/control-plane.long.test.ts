@@ -1,5 +1,5 @@
 /**
- * Goal: `docs/kubernetes/control-plane.md`, and the README's list and watch, work as written.
+ * Goal: `docs/kubernetes/control-plane.md`, and the README's HTTP requests, work as written.
  * Method: types their commands into a real shell, and compares the output with the page's. Only
  * the API's port differs.
  */
@@ -86,7 +86,7 @@ t.test('the pages work as written', { skip: missingPrograms('jq', 'curl') }, asy
   await follow(t, sections.flat(), tutorial);
   t.equal(tutorial.revisionCount, 5, 'the tutorial shows five revisions');
 
-  const example = sectionsOf('README.md').get('Run a Kubernetes API') ?? [];
+  const example = sectionsOf('README.md').get('Use it over HTTP') ?? [];
   assert(example.some(({ command }) => command.includes('watch=1')));
   await follow(t, example, new ShownOutput(VARYING));
   await follow(t, cleanUp, tutorial);

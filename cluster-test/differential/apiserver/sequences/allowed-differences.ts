@@ -90,7 +90,7 @@ function storedOnlyThere(
   ];
 }
 
-/** The defects of Kubernetes that keelson does not copy; see docs/kubernetes/compatibility.md. */
+/** The defects of Kubernetes that keelson does not copy; see apiserver/DETAILS.md. */
 const PROTECTING_DATA: readonly SequenceAllowance[] = [
   {
     ...FIRST_CRD_DELETE,
