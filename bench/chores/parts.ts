@@ -5,7 +5,7 @@ import { KV } from '../../store/etcd/proto';
 import type { Member } from '../catch-up/member';
 import type { EtcdClient } from '../clients/etcd-client';
 import { fill, pairOf, VALUE_BYTES } from '../maintenance/data';
-import { fillLeases, renewAll } from '../maintenance/expiry';
+import { fillLeases, renewAll } from './leases';
 import { STEP_MS_MAX } from '../sizes/growing';
 import { ALL_KEYS, keyOf } from '../sizes/model';
 import type { Outcome, Row, Trial } from './trial';

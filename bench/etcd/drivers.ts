@@ -60,7 +60,7 @@ export function nativeDriver(peer: EtcdPeer): Driver {
   const sample = async (request: Request, load: Load): Promise<Sample> => {
     const cpuBefore = sumUsage(peer.pids()).cpuSeconds;
     const startMs = performance.now();
-    const { operations = 0 } = await runLoad(request, load);
+    const { operations } = await runLoad(request, load);
     const seconds = (performance.now() - startMs) / 1_000;
     const cpuSeconds = sumUsage(peer.pids()).cpuSeconds - cpuBefore;
     return { requests: operations, seconds, cpuSeconds };

@@ -11,14 +11,22 @@ export type Extent = { readonly seconds: number } | { readonly requests: number 
 export async function runLoad(
   request: Request,
   load: Extent & { readonly inFlight: number },
-): Promise<void> {
+): Promise<{ readonly operations: number; readonly medianMs: number }> {
+  const latencies: number[] = [];
   const requests = 'requests' in load ? load.requests : Infinity;
   const endMs = 'seconds' in load ? performance.now() + load.seconds * 1000 : Infinity;
   let sequence = 0;
   const worker = async (): Promise<void> => {
-    while (sequence < requests && performance.now() < endMs) await request(sequence++);
+    while (sequence < requests) {
+      const sentMs = performance.now();
+      if (sentMs >= endMs) return;
+      await request(sequence++);
+      latencies.push(performance.now() - sentMs);
+    }
   };
   await Promise.all(Array.from({ length: load.inFlight }, worker));
+  latencies.sort((a, b) => a - b);
+  return { operations: latencies.length, medianMs: percentile(latencies, 0.5) };
 }
 
 /** The value that a share of the sorted ones does not exceed. */

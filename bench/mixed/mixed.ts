@@ -140,7 +140,7 @@ async function measure(
 }
 
 async function medianMs(read: () => Promise<void>, seconds: number): Promise<number> {
-  return (await runLoad(read, { inFlight: 1, seconds }))['ms p50'] ?? NaN;
+  return (await runLoad(read, { inFlight: 1, seconds })).medianMs;
 }
 
 function printRow(title: string, row: readonly (Times | undefined)[]): void {

@@ -32,7 +32,7 @@ export async function measureStoreLoad(
   const bytesBefore = deviceBytes();
   const clientBefore = process.cpuUsage();
   const startMs = performance.now();
-  const { operations = 0 } = await runLoad(request, { inFlight, seconds });
+  const { operations } = await runLoad(request, { inFlight, seconds });
   await verify?.();
   const elapsedSeconds = (performance.now() - startMs) / 1_000;
   const { user, system } = process.cpuUsage(clientBefore);
