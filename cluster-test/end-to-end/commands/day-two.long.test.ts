@@ -24,7 +24,8 @@ const SERVE = 'keelson serve --data-dir keelson';
 const READY = /ready .*process=serve/;
 const NAME = 'A name or a load balancer';
 const KUBECTL = 'kubectl --kubeconfig prod/kubeconfig';
-const ETCDCTL = `etcdctl --endpoints ${A}:2379,${B}:2379,${C}:2379 --cacert store-ca.crt --cert store-client.crt --key store-client.key`;
+const STORE_FILES = '--cacert store-ca.crt --cert store-client.crt --key store-client.key';
+const ETCDCTL = `etcdctl --endpoints ${A}:2379,${B}:2379,${C}:2379 ${STORE_FILES} --dial-timeout 30s --command-timeout 30s`;
 
 /** A controller with a service account's token. Its library leaves the retry to it. */
 const INFORMER = `
@@ -51,6 +52,7 @@ async function setUp(t: Test) {
   const network = await HostNetwork.create(root, [A, B, C, D]);
   const hosts = new ManualHosts(root, network);
   t.teardown(async () => {
+    if (!t.passing()) t.comment(hosts.lastLines());
     await hosts.close().finally(() => network.close());
     rmSync(root, { recursive: true });
   });
@@ -91,6 +93,22 @@ async function upgrade(hosts: ManualHosts, host: string): Promise<void> {
   await hosts.logged(host, READY);
 }
 
+/** Scrapes each target with the files that the restore has written. */
+async function checkTargets(t: Test, hosts: ManualHosts): Promise<void> {
+  const folder = 'prod-2/keelson-monitoring';
+  const groups = JSON.parse(await hosts.run('admin', `cat ${folder}/targets.json`)) as {
+    targets: [string];
+    labels: { __scheme__: string; keelson_role: string };
+  }[];
+  t.equal(groups.length, 6);
+  for (const { targets, labels } of groups) {
+    const url = `${labels.__scheme__}://${targets[0]}/metrics`;
+    const curl = `curl -fsS --cacert ${folder}/ca.crt --cert ${folder}/client.pem ${url}`;
+    const prefix = labels.keelson_role === 'replica' ? 'keelson' : 'apiserver';
+    t.match(await hosts.run('admin', `${curl} | grep -c ^${prefix}_`), /^[1-9]/, url);
+  }
+}
+
 const skip =
   whyNoNamespaces() ||
   missingPrograms('etcdctl', 'haproxy', 'curl') ||
@@ -127,13 +145,19 @@ t.test('unchanged clients outlast the life of a cluster', { skip, timeout: 900_0
   const alice = 'kubectl --kubeconfig alice.kubeconfig';
   t.match(readFileSync(file('alice.kubeconfig'), 'utf8'), 'https://api.example.com:443');
   await writeAndSee('named', alice);
+  const byName = `--resolve api.example.com:2379:${A} https://api.example.com:2379/version`;
+  t.match(
+    await admin(`curl -fsS ${STORE_FILES} ${byName}`),
+    'etcdserver',
+    'the store has the name',
+  );
 
   // Before the removal, so that the backup does not know of it.
   await hosts.follow('Backing up');
   await hosts.powerOff(C);
-  await hosts.logged('haproxy', /keelson\/c is DOWN/);
   t.match(await admin('kubectl --kubeconfig bob.kubeconfig --context bob@b auth whoami'), 'bob');
   t.match(await hosts.follow('Replacing a lost machine'), /voter \(3 in total\).*^hello /ms);
+  await hosts.logged('haproxy', /keelson\/c is DOWN/);
   await writeAndSee('replaced', alice);
   t.notMatch(hosts.server('service').log, /starting over/, 'the lock was never lost');
 
@@ -141,6 +165,12 @@ t.test('unchanged clients outlast the life of a cluster', { skip, timeout: 900_0
   hosts.server('service').log = '';
   const restored = await hosts.follow('Restoring');
   t.match(restored, /^hello .*^named .*^upgraded /ms);
+  // These wait beside the service, whose restored lock must expire first.
+  await admin(`mkdir removed && cp -r ../${C}/keelson/cluster.json ../${C}/keelson/pki removed`);
+  await Promise.all([
+    t.rejects(admin('keelson kv get /app/named --data-dir removed'), /of a removed member/),
+    checkTargets(t, hosts),
+  ]);
   await hosts.logged('informer', /delete replaced/);
   await hosts.logged('service', /starting over.*listed \/app\/named,\/app\/upgraded\n/s);
   // Its watch requires a leader, so it may end at the first member that has started.
@@ -150,18 +180,4 @@ t.test('unchanged clients outlast the life of a cluster', { skip, timeout: 900_0
     admin(`${alice} auth whoami`).then(Boolean, () => false),
   );
   await writeAndSee('restored', alice, ['service']);
-
-  await admin(`mkdir removed && cp -r ../${C}/keelson/cluster.json ../${C}/keelson/pki removed`);
-  await t.rejects(admin('keelson kv get /app/named --data-dir removed'), /of a removed member/);
-  const folder = 'prod-2/keelson-monitoring';
-  const groups = JSON.parse(readFileSync(file(`${folder}/targets.json`), 'utf8')) as {
-    targets: [string];
-    labels: { __scheme__: string };
-  }[];
-  t.equal(groups.length, 6);
-  for (const { targets, labels } of groups) {
-    const url = `${labels.__scheme__}://${targets[0]}/metrics`;
-    const curl = `curl -fsS --cacert ${folder}/ca.crt --cert ${folder}/client.pem ${url}`;
-    t.match(await admin(`${curl} | grep -c '^keelson_'`), /^[1-9]/, url);
-  }
 });

@@ -112,6 +112,12 @@ export class ManualHosts {
       throw new Error(`${host} did not log ${pattern}:\n${server.log}`);
   }
 
+  /** The end of each log, which may explain a failure. */
+  lastLines(): string {
+    const ends = [...this.#servers].map(([name, { log }]) => [name, ...log.split('\n').slice(-30)]);
+    return ends.flat().join('\n');
+  }
+
   /** Kills all processes of a host at once. */
   async powerOff(host: string): Promise<void> {
     const { child, closed } = this.server(host);
