@@ -11,7 +11,7 @@ import { withOwnDirectory } from '../setup/data-dir/own-directories';
 import { checkAuthorities, issueCredentials } from '../setup/machines/admin-directory';
 import { withCertificatesLock } from './certificates';
 
-/** Reissues what names the API. `cluster.json` comes last, so a failed call can be repeated. */
+/** Reissues what has the names. `cluster.json` comes last, so a failed call can be repeated. */
 export async function changeNames(
   dataDir: string,
   change: (machines: MachineSettings) => MachineSettings,

@@ -1,4 +1,4 @@
-/** The names under which clients reach the API servers of a cluster on several machines. */
+/** The names under which clients reach a cluster on several machines. */
 import { isIP } from 'node:net';
 import { CommandError } from '../../base/failure';
 import { formatAddress, parseAddress } from '../../base/node';

@@ -124,16 +124,20 @@ export async function issueServerCertificates(
   const paths = pkiPaths(directory);
   const { clusterId, members, bundleOf, predecessors } = cluster;
   const owner = members.find(({ name }) => name === bundleOf);
+  // The replicas of `keelson up` listen only on loopback.
+  const sharedNames = owner === undefined ? [] : apiNames;
+  const options = { isExact: owner !== undefined };
   await Promise.all([
     ...members.map((member) =>
       issuer.leaf(
         paths.member(member.name),
         store,
-        memberProfile(clusterId, member, predecessors?.clusterIds),
+        memberProfile(clusterId, member, predecessors?.clusterIds, sharedNames),
+        options,
       ),
     ),
     issuer.leaf(paths.storeClient, store, storeClientProfile(clusterId, owner?.memberId)),
-    issuer.leaf(paths.apiServer, api, servingProfile(apiNames), { isExact: owner !== undefined }),
+    issuer.leaf(paths.apiServer, api, servingProfile(apiNames), options),
     issuer.leaf(paths.frontProxyClient, frontProxy, FRONT_PROXY_PROFILE),
   ]);
 }

@@ -12,6 +12,9 @@ export const STORE_CLIENT = 'keelson store client';
 
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '::1'];
 
+/** What members may take for a member's name, which is one label, or for a name with an ID. */
+const IDENTIFYING_NAME = /^([^.:]*|(peer|client|member)\.[0-9a-f]{16})$/i;
+
 /** The DNS names of the API server inside a cluster. */
 export const SERVICE_NAMES = [
   'kubernetes',
@@ -55,20 +58,23 @@ export function storeClientProfile(clusterId: string, memberId?: string): LeafPr
 /**
  * A replica. Its host is included for etcd clients, which verify the address they dial. The clients
  * that a restore has kept may verify the name of one of `formerClusterIds`. The own cluster's name
- * must come first, because members tell by it whose machine this is (S89).
+ * must come first, because members tell by it whose machine this is (S89). Of `sharedNames`, it
+ * gets those that could not make it pass for another member or client.
  */
 export function memberProfile(
   clusterId: string,
   member: MemberAddress,
   formerClusterIds: readonly string[] = [],
+  sharedNames: readonly string[] = [],
 ): LeafProfile {
   const { name, memberId, address } = member;
   const host = parseAddress(address)?.host ?? name;
   const peerNames = [clusterId, ...formerClusterIds].map(peerNameOf);
+  const own = [name, ...peerNames, ...LOOPBACK_NAMES, host, memberIdName(memberId)];
   return {
     commonName: name,
     organizations: [],
-    ...splitNames([name, ...peerNames, ...LOOPBACK_NAMES, host, memberIdName(memberId)]),
+    ...splitNames([...own, ...sharedNames.filter((each) => !IDENTIFYING_NAME.test(each))]),
     usages: ['server', 'client'],
   };
 }

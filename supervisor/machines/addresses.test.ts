@@ -79,6 +79,24 @@ t.test('a name comes and goes, in the certificates and the kubeconfigs', async (
   await t.rejects(inBundle, /has no CA keys/);
 });
 
+t.test('the replicas get the added names, except those that identify a machine', async (t) => {
+  const dataDir = join(t.testdir(), 'prod');
+  const { clusterId } = await initCluster({ dataDir, members: TWO, tlsSan: ['first.example'] });
+  const names = () => {
+    const file = join(bundleDirectory(dataDir, 'b'), 'pki/member-b.crt');
+    return new Set(new X509Certificate(readPem(file)).subjectAltName?.split(', '));
+  };
+  const before = names();
+  t.ok(before.has('DNS:first.example'));
+  const identifying = ['a', 'later', `client.${clusterId}`, 'PEER.0123456789abcdef'];
+  for (const name of [...identifying, 'member.0123456789abcdef', 'peer.example', '10.0.0.9']) {
+    await changeNames(dataDir, (old) => withName(old, name, { isDefault: false }), Date.now());
+  }
+  t.strictSame([...names().difference(before)], ['DNS:peer.example', 'IP Address:10.0.0.9']);
+  await changeNames(dataDir, (old) => withoutName(old, 'first.example'), Date.now());
+  t.strictSame([...before.difference(names())], ['DNS:first.example']);
+});
+
 t.test('a port for metrics has no other use, and a bundle of 0.10.0 keeps its target', (t) => {
   const members = [2379, 2382, 65_534].map((port) => ({ name: `m${port}`, address: `h:${port}` }));
   const cluster = planCluster('0123456789abcdef', { members });

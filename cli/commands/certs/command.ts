@@ -44,9 +44,10 @@ function registerNames(certs: Command): void {
     .command('add-name <host[:port]>')
     .description(
       'Give a cluster on several machines a DNS name or a load balancer.\n\n' +
-        "The API servers' certificates get the host, and kubeconfigs use the address from now " +
-        "on. The port is the API's by default. Earlier names stay valid. Copy each bundle's pki " +
-        'directory afterwards; no restart is needed.',
+        "The API servers' certificates get the host, and so do the replicas' unless it is a name " +
+        "without a dot. Kubeconfigs use the address from now on. The port is the API's by " +
+        "default. Earlier names stay valid. Copy each bundle's pki directory afterwards; no " +
+        'restart is needed.',
     )
     .option('--certificates-only', 'do not use this address in kubeconfigs')
     .addOption(dataDirOption())
