@@ -22,7 +22,7 @@ import {
   type ControllersOptions,
 } from './controllers';
 import { featureGatesOf, isLackedFeature } from './features';
-import { apiMetrics, OpenWatches } from './http';
+import { apiMetrics, declareBuildInfo, OpenWatches } from './http';
 import { DEFAULT_API_SERVER_LIMITS, type ApiServerLimits } from './limits';
 import { Loopback } from './loopback';
 import type { ApiHandler } from './machinery/api-handler';
@@ -97,6 +97,7 @@ export function createApiServer(given: ApiServerOptions): ApiServer {
   const types = loadTypes(options, () => state.isSuperseded);
   const definitions = builtinResources(types);
   const metrics = new MetricsRegistry();
+  declareBuildInfo(metrics, types.gates);
   const { clock, keyPrefix = '/registry' } = options;
   const kv = new MeteredKv(options.kv, { clock, metrics, keyPrefix, definitions });
   const scheduler = new Scheduler(options.sliceClock ?? clock);

@@ -315,6 +315,7 @@ t.test('metrics have the names that dashboards use (K65)', async (t) => {
     t.match(text, new RegExp(`^apiserver_${name}(\\{.*\\})? [1-9]`, 'm'), name);
   }
   t.match(text, /^etcd_request_duration_seconds_count\{/m);
+  t.match(text, /^kubernetes_build_info\{.*git_version="v1\.(\d+)\.0\+keelson".*minor="\1".* 1$/m);
   t.match(text, /^authentication_attempts\{result="success"\} [1-9]/m);
   t.match(text, /^authenticated_user_requests\{username="admin"\} [1-9]/m);
   t.match(text, /^authorization_attempts_total\{result="allowed"\} [1-9]/m);

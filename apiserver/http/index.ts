@@ -15,6 +15,7 @@ export {
 export { OpenapiEndpoint, type CustomOpenapiDocument } from './endpoints/openapi-endpoint';
 export { openapiV2Endpoint } from './endpoints/openapi-v2-endpoint';
 export { openidEndpoint } from './endpoints/openid-endpoint';
+export { declareBuildInfo } from './endpoints/version';
 export { OpenWatches } from './filters/open-watches';
 export { pipeline, type PipelineParts } from './pipeline';
 export type {

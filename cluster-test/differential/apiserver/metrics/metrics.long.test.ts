@@ -32,6 +32,8 @@ const NOT_COMPARED = [
 
 /** The values that only keelson has, as `metric label=value`. */
 const OWN_VALUES = [
+  // Another program, of the same Kubernetes version.
+  /^kubernetes_build_info (?!major=|minor=)/,
   // Calls that belong to no resource.
   /^etcd_request_duration_seconds resource=$/,
   // The watch cache has other indexes.
