@@ -37,6 +37,24 @@ t.test('a target comes from a data directory, a kubeconfig and a context', (t) =
   t.end();
 });
 
+t.test('the peers of a target are the contexts with its user, CA and path', (t) => {
+  const sameCa = kubeconfig.replace(
+    'certificate-authority: ca.crt',
+    'certificate-authority-data: Q0E=',
+  );
+  const otherUser = sameCa.replace('cluster: one, user: admin', 'cluster: one, user: plugin');
+  const withPaths = (own: string, other: string): string =>
+    sameCa.replace(':1"', `:1${own}"`).replace(':2"', `:2${other}"`);
+  const paths = { samePath: withPaths('/a', '/a/'), otherPath: withPaths('/a', '/b') };
+  const dataDir = t.testdir({ kubeconfig, sameCa, otherUser, ...paths, 'ca.crt': 'from file' });
+  const peers = (file: string) =>
+    findControlTarget({ dataDir, kubeconfig: join(dataDir, file) }).peerUrls;
+  t.same(peers('sameCa'), ['https://127.0.0.1:1', 'https://127.0.0.1:2']);
+  t.same(peers('samePath'), ['https://127.0.0.1:1/a', 'https://127.0.0.1:2/a/']);
+  t.same([peers('kubeconfig'), peers('otherUser'), peers('otherPath')], [[], [], []]);
+  t.end();
+});
+
 const withUser = (user: string, cluster = '') => `current-context: c
 contexts: [{ name: c, context: { cluster: c, user: u } }]
 clusters:

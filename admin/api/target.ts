@@ -24,6 +24,10 @@ export interface FoundTarget extends ControlTarget {
   readonly context: string;
   /** If the URL balances across several API servers, the context of each; otherwise empty. */
   readonly backendContexts: readonly string[];
+  /** If there are several, the URLs of all contexts with this user, CA and URL path. */
+  readonly peerUrls: readonly string[];
+  /** The kubeconfig. */
+  readonly file: string;
 }
 
 const KIND_HINT = 'That cluster of `keelson kind` seems to have ended. Create it again.';
@@ -45,7 +49,7 @@ export function findControlTarget(options: TargetOptions): FoundTarget {
   const file = options.kubeconfig ?? kubeconfigOf(options.dataDir);
   return loadConfigFile('kubeconfig', file, (text) => {
     const config = parseSection(text);
-    return targetOf(config, options.context ?? config.text('current-context'), dirname(file));
+    return targetOf(config, options.context ?? config.text('current-context'), file);
   });
 }
 
@@ -58,7 +62,7 @@ function kubeconfigOf(dataDir: string): string {
   );
 }
 
-function targetOf(config: Section, contextName: string, directory: string): FoundTarget {
+function targetOf(config: Section, contextName: string, file: string): FoundTarget {
   if (contextName === '') throw new Error('it has no current-context; set --context');
   const context = namedEntry(config, 'context', contextName);
   const cluster = namedEntry(config, 'cluster', context.text('cluster'));
@@ -68,14 +72,41 @@ function targetOf(config: Section, contextName: string, directory: string): Foun
     .map((each) => each.text('name'))
     .filter((name) => name.startsWith(`${context.text('cluster')}-apiserver-`));
   return {
-    ...connectionOf({ cluster, user, directory }),
+    ...connectionOf({ cluster, user, directory: dirname(file) }),
     unreachableHint:
       cluster.text('proxy-url') !== ''
         ? PROXY_HINT
         : otherContextsHint(config, contextName, context.text('user')),
     context: contextName,
     backendContexts,
+    peerUrls: peerUrlsOf(config, cluster, context.text('user')),
+    file,
   };
+}
+
+/** The other API servers that a target's kubeconfig names, and its own. */
+export function peersOf(target: FoundTarget): readonly ControlTarget[] {
+  return target.peerUrls.map((url) => ({ ...target, url }));
+}
+
+function peerUrlsOf(config: Section, own: Section, user: string): readonly string[] {
+  const authorityOf = (cluster: Section): string =>
+    cluster.text('certificate-authority-data') || cluster.text('certificate-authority');
+  // A gateway has one CA and one token for all clusters, and tells them apart by the path.
+  const pathOf = (url: string) => URL.parse(url)?.pathname.replace(/\/$/, '');
+  const names = config
+    .sections('contexts')
+    .map((each) => each.section('context'))
+    .flatMap((context) => (context.text('user') === user ? context.text('cluster') : []));
+  const urls = config
+    .sections('clusters')
+    .filter((each) => names.includes(each.text('name')))
+    .map((each) => each.section('cluster'))
+    .filter((cluster) => authorityOf(own) !== '' && authorityOf(cluster) === authorityOf(own))
+    .map((cluster) => cluster.text('server'))
+    .filter((url) => url.startsWith('https://') && URL.canParse(url))
+    .filter((url) => pathOf(url) === pathOf(own.text('server')));
+  return new Set(urls).size > 1 ? [...new Set(urls)] : [];
 }
 
 /** A cluster with several API servers has a context for each, all with the same user. */

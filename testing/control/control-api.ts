@@ -102,6 +102,7 @@ export function controlApi(
   client: ControlCalls,
   checkRunning: (method: string) => void,
   startUi: () => Promise<string>,
+  peers: readonly ControlCalls[] = [],
 ): Omit<ControlApi, 'clock'> {
   const clientFor = (method: string): ControlCalls => {
     checkRunning(method);
@@ -139,7 +140,7 @@ export function controlApi(
     },
     history: async (object) => {
       if (!isRecord(object)) throw new TypeError('history: expected { resource, namespace, name }');
-      return fetchHistory(clientFor('history'), { query: queryOf('history', object) });
+      return fetchHistory(clientFor('history'), { query: queryOf('history', object) }, peers);
     },
     ui: async (...extra: unknown[]) => {
       checkRunning('ui');

@@ -153,6 +153,11 @@ t.test('custom resources need neither their conversion webhook nor their CRD', a
   await k.waitFor(crd, 'deleted');
   const { lines } = await page.firstBatch({ namespace: 'default', recent: 1 });
   t.match(lines, [{ type: 'DELETED', kind: 'Widget', name: 'w' }]);
+  for (const object of ['widgets.example.com/w', 'widget/w', 'w']) {
+    t.match(cli('history', object).stdout, /revision \d+: deleted/, object);
+  }
+  await k.faults.add({ action: 'compact' });
+  t.match(cli('history', 'widget/w').stderr, 'unknown resource', 'until the next compaction');
 });
 
 t.test('no route shows the value of a Secret until asked', async (t) => {

@@ -20,13 +20,6 @@ export function plural(count: number, noun: string): string {
   return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** In decimal units. */
-export function formatBytes(bytes: number): string {
-  if (bytes >= 1e9) return `${MEASURE.format(bytes / 1e9)} GB`;
-  if (bytes >= 1e6) return `${MEASURE.format(bytes / 1e6)} MB`;
-  return bytes >= 1e3 ? `${MEASURE.format(bytes / 1e3)} kB` : `${bytes} B`;
-}
-
 /** `1.25 ms`, `3 s`. */
 export function formatLatency(ms: number): string {
   return ms >= 1000 ? `${MEASURE.format(ms / 1000)} s` : `${MEASURE.format(ms)} ms`;

@@ -210,7 +210,7 @@ t.test('requests are filtered, and only losses between polls count as skipped', 
     { id: 2, resource: '', path: '/metrics', user: 'Ann', status: 403, failure: 'rbac' },
     { id: 3, resource: '', path: '/metrics', user: 'Bob', status: 503, failure: 'injected' },
   ] as LoggedRequest[];
-  const page = { items, cursor: 3, dropped: 4 };
+  const page = { items, log: 'a', cursor: 3, dropped: 4 };
   const ids = (search: string, outcome: string) =>
     appendRequests(undefined, page, { search, outcome }).feed.entries.map(({ item }) => item.id);
   t.same(ids('', 'failed'), [3, 2]);
@@ -221,21 +221,28 @@ t.test('requests are filtered, and only losses between polls count as skipped', 
   t.end();
 });
 
+const problemOf = (members: readonly Member[]) => clusterProblem(members)?.text;
+
 t.test('a leader of an old term does not count', (t) => {
   const member = (role: string, term: number) => ({ reachable: true, role, term }) as Member;
   t.has(currentLeader([member('leader', 1), member('leader', 2)]), { term: 2 });
-  t.equal(clusterProblem([member('leader', 1), member('candidate', 2)]), 'No leader');
-  t.equal(clusterProblem([member('leader', 1), { reachable: false } as Member]), '1 member down');
-  t.equal(clusterProblem([]), undefined);
+  t.equal(problemOf([member('leader', 1), member('candidate', 2)]), 'No leader');
+  t.equal(problemOf([member('leader', 1), { reachable: false } as Member]), '1 member down');
+  const down = { reachable: false } as Member;
+  const slow = { reachable: false, slow: true } as Member;
+  t.equal(problemOf([slow, slow, slow]), '3 members slow');
+  t.equal(problemOf([member('follower', 1), slow, down]), '1 member down');
+  t.equal(problemOf([slow, down, down]), 'No quorum');
+  t.equal(problemOf([]), undefined);
   t.end();
 });
 
 t.test('a lost quorum differs from a leader that is out of reach', (t) => {
   const down = { reachable: false } as Member;
   const follower = (more: object) => ({ reachable: true, role: 'follower', ...more }) as Member;
-  t.equal(clusterProblem([follower({ hasLeader: false }), down, down]), 'No quorum');
-  t.equal(clusterProblem([follower({ hasLeader: true }), down, down]), '2 members down');
-  t.equal(clusterProblem([follower({ hasLeader: true, alarms: ['noSpace'] })]), 'Alarm: NOSPACE');
+  t.equal(problemOf([follower({ hasLeader: false }), down, down]), 'No quorum');
+  t.equal(problemOf([follower({ hasLeader: true }), down, down]), '2 members down');
+  t.equal(problemOf([follower({ hasLeader: true, alarms: ['noSpace'] })]), 'Alarm: NOSPACE');
   t.equal(lagOf(7, [follower({ commitIndex: 8 }), follower({ commitIndex: 20 }), down]), 13);
   t.end();
 });

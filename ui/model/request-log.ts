@@ -24,6 +24,8 @@ export const FAILURE_LABELS: Readonly<Record<FailureClass, string>> = {
 /** The matching requests so far. */
 export interface RequestLog {
   readonly feed: Feed<LoggedRequest>;
+  /** The server's log, and the position in it. */
+  readonly log: string;
   readonly cursor: number;
   /** The requests that the server overwrote between two polls. */
   readonly skipped: number;
@@ -41,6 +43,7 @@ export function appendRequests(
     .map((item) => ({ item, size: JSON.stringify(item).length }));
   return {
     feed: appendToFeed(log?.feed ?? EMPTY_FEED, batch),
+    log: page.log,
     cursor: page.cursor,
     skipped: log === undefined ? 0 : log.skipped + page.dropped,
   };

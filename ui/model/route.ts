@@ -54,6 +54,11 @@ export function parseRoute(hash: string): Route {
   return { view, ...(values as Record<Parameter, string>) };
 }
 
+/** Whether a fragment asks for a view. The link that `keelson ui` prints does not. */
+export function namesView(hash: string): boolean {
+  return hash.startsWith(`#/${parseRoute(hash).view}`);
+}
+
 /** The inverse of {@link parseRoute}. */
 export function formatRoute({ view, ...parameters }: Partial<Route> & { view: View }): string {
   return `#/${view}${queryString(parameters)}`;

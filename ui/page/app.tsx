@@ -1,15 +1,17 @@
 /** The frame of the page: navigation, connection state and the current view. */
 import type { VNode } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import type { UiTarget } from '../../apiserver/control/inspection/contract';
 import { clusterProblem } from '../model/cluster-health';
 import type { RouteError } from '../model/response';
-import { formatRoute, viewsOf, type Route, type View } from '../model/route';
+import { formatRoute, namesView, viewsOf, type Route, type View } from '../model/route';
 import { escapeBidiControls } from '../model/format';
 import { ChangesView } from './changes/changes-view';
 import { ClusterView } from './cluster/cluster-view';
 import { Choice } from './components/controls';
+import { Empty, LoadState } from './components/states';
 import { usePoll } from './data/use-live';
-import { useRoute, type RouteProps } from './data/use-route';
+import { updateRoute, useRoute, type RouteProps } from './data/use-route';
 import { FindingCounts, FindingsView } from './findings/findings-view';
 import { useFindings } from './findings/use-findings';
 import { ObjectsView } from './objects/objects-view';
@@ -30,11 +32,12 @@ const TITLES: Readonly<Record<View, string>> = {
 
 /** The whole page. */
 export function App(): VNode {
-  const target = usePoll('session', {}, 10_000).value;
+  const session = usePoll('session', {}, 2000);
+  const target = session.value;
   const { url, servers = [] } = target ?? {};
   const views = target ? viewsOf(target) : [];
-  const asked = useRoute();
-  const route = views.includes(asked.view) ? asked : { ...asked, view: views[0] ?? 'cluster' };
+  const route = useRouteOn(target);
+  const view = views.includes(route.view) ? route.view : undefined;
   // Always polled: it is the heartbeat, and the server notices elections only when asked.
   const cluster = usePoll('cluster', { server: route.server }, 1000, { runsHidden: true });
   const findings = useFindings(route.server);
@@ -52,7 +55,7 @@ export function App(): VNode {
         {target && (
           <Navigation route={route} views={views} counts={<FindingCounts findings={findings} />} />
         )}
-        {problem && <span class="badge bad">{problem}</span>}
+        {problem && <span class={`badge ${problem.tone}`}>{problem.text}</span>}
         <span class="spacer" />
         {isPerServer && servers.length > 0 && (
           <Choice
@@ -74,16 +77,43 @@ export function App(): VNode {
         </p>
       )}
       <main>
-        {route.view === 'changes' && <ChangesView route={route} />}
-        {route.view === 'objects' && <ObjectsView route={route} />}
-        {route.view === 'requests' && <RequestsView route={route} />}
-        {route.view === 'cluster' && <ClusterView cluster={cluster} />}
-        {route.view === 'findings' && <FindingsView findings={findings} />}
-        {route.view === 'load' && <LoadView />}
-        <SpaceView route={route} />
-        {route.view === 'keys' && <KeysView route={route} />}
+        {target && view === undefined && <MissingView view={route.view} target={target} />}
+        {!target && <LoadState live={session} />}
+        {view === 'changes' && <ChangesView route={route} />}
+        {view === 'objects' && <ObjectsView route={route} />}
+        {view === 'requests' && <RequestsView route={route} />}
+        {view === 'cluster' && <ClusterView cluster={cluster} />}
+        {view === 'findings' && <FindingsView findings={findings} />}
+        {view === 'load' && <LoadView />}
+        {target?.hasStore && <SpaceView route={route} />}
+        {view === 'keys' && <KeysView route={route} />}
       </main>
     </>
+  );
+}
+
+/** Fills in the target's first view, and drops an API server that it no longer has. */
+function useRouteOn(target: UiTarget | undefined): Route {
+  const asked = useRoute();
+  const [first = asked.view] = target ? viewsOf(target) : [];
+  const lacksView = target !== undefined && !namesView(location.hash);
+  const view = lacksView ? first : asked.view;
+  const server = target?.servers.includes(asked.server) === false ? '' : asked.server;
+  // After the next paint, the user may have gone elsewhere, and this would take that step back.
+  useLayoutEffect(() => {
+    if (lacksView) updateRoute({ view });
+    else if (server !== asked.server) updateRoute({ server });
+  });
+  return { ...asked, view, server };
+}
+
+function MissingView({ view, target }: { view: View; target: UiTarget }): VNode {
+  return (
+    <Empty title={`There is no ${TITLES[view]} view here`}>
+      {target.hasApi
+        ? 'This page does not read the store. Run keelson ui with --data-dir or --endpoints.'
+        : 'This page reads a store without an API server.'}
+    </Empty>
   );
 }
 

@@ -32,6 +32,8 @@ export type LocalRoute = (
 /** What the page reads: API servers, a store, or both. */
 export interface UiSources {
   readonly api?: () => UiTargets;
+  /** When the input of `api` last changed. */
+  readonly apiChangedMs?: () => number | undefined;
   readonly store?: LocalRoute | undefined;
   /** Names the source for the user. */
   readonly url?: string;
@@ -53,7 +55,7 @@ const ASSETS = new Map([
 
 /** Listens on `port`, or on a free one. It contacts an API server only when the page asks. */
 export async function startUiServer(sources: UiSources, port = 0): Promise<UiServer> {
-  const upstream = sources.api && new Upstream(sources.api);
+  const upstream = sources.api && new Upstream(sources.api, sources.apiChangedMs);
   const token = randomBytes(24).toString('hex');
   const server = createServer(SERVER_OPTIONS, (request, response) => {
     serve({ ...sources, upstream, token }, request, response).catch((error: unknown) =>
@@ -117,15 +119,15 @@ async function serve(
     begin(response, 200).end(JSON.stringify(result));
     return;
   }
-  const body = await upstream.open(route, query, gone.signal);
+  const { status, body } = await upstream.open(route, query, gone.signal);
   // The page polls this route on every server, and a browser logs each 404 as an error.
-  if (route === 'findings' && body.statusCode === 404) {
+  if (route === 'findings' && status === 404) {
     body.resume();
     begin(response, 200).end('null');
     return;
   }
-  const isStream = route === 'changes' && body.statusCode === 200;
-  begin(response, body.statusCode ?? 502, isStream ? 'application/x-ndjson' : undefined);
+  const isStream = route === 'changes' && status === 200;
+  begin(response, status, isStream ? 'application/x-ndjson' : undefined);
   await pipeline(body, response);
 }
 

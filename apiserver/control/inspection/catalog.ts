@@ -3,14 +3,15 @@
  * objects in their stored version and never calls a conversion webhook.
  */
 import { groupResourceName } from '../../machinery/object';
-import { badRequest, quoted } from '../../machinery/status';
+import { badRequest, isApiError, quoted } from '../../machinery/status';
 import type { ResourceDefinition } from '../../registry';
 import { nameOfPath, namespaceOfPath, type KvResource } from '../../storage';
 import type { ControlDependencies } from '../dependencies';
 import { requiredQuery } from '../query';
-import { resolveResource } from '../resource-names';
+import { resolveResource, resourcesNamed } from '../resource-names';
 import type { ControlRequest } from '../route';
 import type { ObjectRef } from './contract';
+import { RemovedResources, type RemovedResource } from './removed-resources';
 import type { StoredKey } from './revisions';
 
 /** Where an object is, or would be, stored. */
@@ -41,14 +42,18 @@ export function pathSegment(what: string, text: string): string {
   return text;
 }
 
+const CRDS = { group: 'apiextensions.k8s.io', resource: 'customresourcedefinitions' };
+
 /** The stored resources of one API server. Follows CRDs as they come and go. */
 export class Catalog {
   readonly #dependencies: ControlDependencies;
+  readonly #removed: RemovedResources;
   #definitions: readonly ResourceDefinition[] = [];
   #bySegment = new Map<string, KvResource>();
 
   constructor(dependencies: ControlDependencies) {
     this.#dependencies = dependencies;
+    this.#removed = new RemovedResources(dependencies.storages.uncachedOf(CRDS).parts);
   }
 
   all(): KvResource[] {
@@ -59,8 +64,29 @@ export class Catalog {
     return this.#current().get(keySegment ?? '');
   }
 
-  /** Resolves a name as users type it; a 400 unless keelson stores that resource. */
+  /** The resources whose CRD is gone, and whose objects may still have a history. */
+  async removed(signal: AbortSignal): Promise<readonly KvResource[]> {
+    const removed = await this.#removed.all(signal);
+    return removed.filter((it) => !this.ofSegment(it.keySegment)).map((it) => this.#open(it));
+  }
+
+  /** Resolves a name as users type it; a 400 unless keelson stores that resource, or did. */
   async named(text: string, signal: AbortSignal): Promise<KvResource> {
+    try {
+      return await this.#served(text, signal);
+    } catch (error) {
+      if (!isApiError(error) || error.code !== 400) throw error;
+      const [removed] = resourcesNamed(await this.#removed.all(signal), text);
+      if (removed === undefined) throw error;
+      return this.#open(removed);
+    }
+  }
+
+  #open(removed: RemovedResource): KvResource {
+    return this.#dependencies.storages.uncached(removed, []).parts;
+  }
+
+  async #served(text: string, signal: AbortSignal): Promise<KvResource> {
     const [{ group, resource }] = await resolveResource(this.#dependencies, text, signal);
     const definition = this.#dependencies.resources
       .served()

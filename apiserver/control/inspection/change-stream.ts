@@ -176,6 +176,7 @@ function lineOf(pending: PendingChange, authors: WriteAuthors): Change {
   return {
     ...change,
     timeMs: change.author === undefined ? (pending.seenMs ?? change.timeMs) : change.timeMs,
+    tooLarge: pending.isTooLarge === true || undefined,
     problem: pending.isTooLarge === true ? 'too large for the change stream' : change.problem,
   };
 }

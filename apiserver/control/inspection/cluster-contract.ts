@@ -26,7 +26,12 @@ export type Member = { readonly name: string; readonly address: string } & (
       readonly hasLeader?: boolean;
       readonly alarms?: readonly ('noSpace' | 'corrupt')[];
     }
-  | { readonly reachable: false; readonly reason: string }
+  | {
+      readonly reachable: false;
+      readonly reason: string;
+      /** The member has missed this poll, but a longer wait for it has not ended yet. */
+      readonly slow?: true;
+    }
 );
 
 /** A new leader. */

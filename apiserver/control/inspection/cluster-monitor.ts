@@ -6,11 +6,14 @@ import type { WriteStats } from './write-stats';
 /** Reaches the members of a replicated store. */
 export interface MemberSource {
   readonly storage: 'keelson' | 'etcd';
-  /** Asks each member directly. One that does not respond in time is reported as unreachable. */
+  /** Asks each member directly. One that stays silent is unreachable. Polls may overlap. */
   poll(timeoutMs: number): Promise<readonly Member[]>;
 }
 
+/** Keeps the report current while a member is silent. */
 const MEMBER_TIMEOUT_MS = 800;
+/** A member on a busy machine may need this long. Until then it is only slow. */
+const SLOW_MEMBER_TIMEOUT_MS = 5000;
 
 /** After a longer pause between polls, the time of an election would be a guess. */
 const POLL_GAP_MS_MAX = 10_000;
@@ -25,6 +28,9 @@ export class ClusterMonitor {
   /** Only a leader of a later term was elected during the present series of polls. */
   #knownTerm: number | undefined;
   #elections: Election[] = [];
+  /** The addresses of the members that have failed, or have missed the longer timeout. */
+  #down = new Set<string>();
+  #longPoll: Promise<void> | undefined;
 
   constructor(clock: Clock, writes: WriteStats, source: MemberSource | undefined) {
     this.#clock = clock;
@@ -49,7 +55,7 @@ export class ClusterMonitor {
 
   async #poll(): Promise<readonly Member[]> {
     const timeMs = this.#clock.wallMs();
-    const members = (await this.#source?.poll(MEMBER_TIMEOUT_MS)) ?? [];
+    const members = this.#source === undefined ? [] : await this.#ask(this.#source);
     if (timeMs - this.#polledMs > POLL_GAP_MS_MAX) this.#knownTerm = undefined;
     this.#knownTerm ??= currentTerm(members);
     for (const member of members) {
@@ -61,6 +67,30 @@ export class ClusterMonitor {
     this.#polledMs = timeMs;
     return members;
   }
+
+  async #ask(source: MemberSource): Promise<readonly Member[]> {
+    const startMs = this.#clock.monotonicMs();
+    const members = await source.poll(MEMBER_TIMEOUT_MS);
+    // A timer may fire a little early.
+    const hasWaited = this.#clock.monotonicMs() - startMs > 0.9 * MEMBER_TIMEOUT_MS;
+    const missing = missingOf(members);
+    this.#down = hasWaited ? missing.intersection(this.#down) : missing;
+    if (hasWaited && missing.size > 0) this.#longPoll ??= this.#askLonger(source);
+    return members.map((member) =>
+      member.reachable || this.#down.has(member.address) ? member : { ...member, slow: true },
+    );
+  }
+
+  async #askLonger(source: MemberSource): Promise<void> {
+    // No request waits for this poll. The next short one meets the same error, and reports it.
+    const members = await source.poll(SLOW_MEMBER_TIMEOUT_MS).catch(() => []);
+    this.#down = missingOf(members);
+    this.#longPoll = undefined;
+  }
+}
+
+function missingOf(members: readonly Member[]): Set<string> {
+  return new Set(members.filter((member) => !member.reachable).map(({ address }) => address));
 }
 
 /** Undefined unless a leader or a majority has responded: the others may have missed a term. */

@@ -22,6 +22,8 @@ export interface InspectionRoutes extends StoreRoutes {
   /** JSON lines, until the client or the server leaves. */
   changes: { query: ChangesQuery; response: ChangeLine };
   history: { query: HistoryQuery; response: ObjectHistory };
+  /** Read by `keelson ui` and `keelson history`, not by the page. */
+  authors: { query: { revisions: string }; response: AuthorPage };
   compare: { query: CompareQuery; response: ObjectPair };
   tree: { query: TreeQuery; response: TreePage };
   object: { query: ObjectQuery; response: ObjectDetail };
@@ -99,10 +101,12 @@ export interface Change extends ObjectRef, ObjectPair {
   readonly revision: number;
   /** Inferred from `managedFields`; absent if they do not tell, as for a deletion. */
   readonly manager?: FieldManager | undefined;
-  /** Known for the last 10,000 revisions, if their requests went to this API server. */
+  /** Known for the last 10,000 revisions, if the API server that served them still runs. */
   readonly author?: Author | undefined;
   /** Set on the `MODIFIED` change that marked the object for deletion. */
   readonly terminating?: true | undefined;
+  /** Set if the stream has left out both states. */
+  readonly tooLarge?: true | undefined;
   /** Since 1970: when it was written or seen live, else from the object's timestamps. */
   readonly timeMs?: number | undefined;
   /** A unified diff of the YAML, without `managedFields` and `resourceVersion`. */
@@ -111,6 +115,13 @@ export interface Change extends ObjectRef, ObjectPair {
 
 /** The request that made a change. */
 export type Author = Pick<RequestSubject, 'user' | 'userAgent' | 'verb' | 'subresource'>;
+
+/** The writes among `revisions`, separated by commas, that this API server has served. */
+export interface AuthorPage {
+  /** The uid of the namespace kube-system. In another cluster, a revision is another write. */
+  readonly cluster: string;
+  readonly items: readonly Pick<Change, 'revision' | 'author' | 'timeMs'>[];
+}
 
 /** The identity of a `managedFields` entry. */
 export interface FieldManager {
@@ -233,7 +244,7 @@ export interface ObjectDetail extends ObjectRef {
   readonly masked: boolean;
   readonly owners: readonly Owner[];
   /** The first 100 of `dependentCount` objects that name it as an owner. */
-  readonly dependents: readonly ObjectRef[];
+  readonly dependents: readonly Dependent[];
   readonly dependentCount: number;
   /** Set while it is terminating. */
   readonly deletionTimestamp?: string | undefined;
@@ -245,6 +256,12 @@ export interface ObjectDetail extends ObjectRef {
     readonly event: InspectedObject;
   }[];
   readonly eventCount: number;
+}
+
+/** An object that names another as its owner. */
+export interface Dependent extends ObjectRef {
+  /** Set for a Pod. */
+  readonly phase?: string;
 }
 
 /** An owner reference. `resource` is empty if the kind is not stored here. */
@@ -334,6 +351,8 @@ export interface LoggedRequest extends RequestSubject, Partial<Failure> {
 /** A part of the log, oldest first. */
 export interface RequestPage {
   readonly items: readonly LoggedRequest[];
+  /** Differs for each server process. A cursor has a meaning only in its own log. */
+  readonly log: string;
   /** Pass this as `after` to get only newer entries. */
   readonly cursor: number;
   /** How many of the entries asked for have been overwritten. */

@@ -29,12 +29,18 @@ export async function findByName(context: ScanContext, search: string): Promise<
     });
   };
   const removed = context.authors.removed();
+  const unseen = new Set(removed.keys());
   for (const resource of context.catalog.all()) {
     const gone = new Set(removed.get(groupResourceName(resource.resource)));
+    unseen.delete(groupResourceName(resource.resource));
     await scan(context, { resource, namespace: '' }, ({ path, jsonLength }) => {
       gone.delete(path);
       consider(resource, path, jsonLength);
     });
+    for (const path of gone) consider(resource, path, 0);
+  }
+  for (const resource of unseen.size === 0 ? [] : await context.catalog.removed(context.signal)) {
+    const gone = removed.get(groupResourceName(resource.resource)) ?? [];
     for (const path of gone) consider(resource, path, 0);
   }
   return { total, items: [...whole, ...partial].slice(0, LISTED_MAX) };

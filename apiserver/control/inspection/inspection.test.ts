@@ -10,6 +10,7 @@ import { requestInfoOf, type RequestContext } from '../../http';
 import { Encryption, parseEncryptionConfig } from '../../storage';
 import { startTestApi } from '../../test-support/test-api';
 import { ChangeStream, type ChangeStreamOptions } from './change-stream';
+import { delay } from '../../../base/ports/clock';
 import { ClusterMonitor } from './cluster-monitor';
 import type { Change, Member, ObjectDetail } from './contract';
 import { writerEntry } from './field-manager';
@@ -180,6 +181,37 @@ t.test('a leader that misses the first polls was not elected meanwhile', async (
   t.same(await electedTerms('- follower:3 follower:3', '- leader:4 -'), [4]);
   t.same(await electedTerms('leader:1 - -', '- follower:2 candidate:2', '- - leader:2'), [2]);
   t.same(await electedTerms('leader:1', ...Array<string>(20).fill('-'), 'leader:2'), [2]);
+});
+
+t.test('a silent member is down only after a longer wait, a failed one at once', async (t) => {
+  const clock = new ManualClock();
+  let member = { respondsMs: 2000, reachable: true };
+  const poll = async (timeoutMs: number) => {
+    const { respondsMs, reachable } = member;
+    await delay(clock, Math.min(timeoutMs, respondsMs));
+    return [{ address: 'a', reachable: reachable && respondsMs < timeoutMs } as Member];
+  };
+  const monitor = new ClusterMonitor(clock, new WriteStats(clock), { storage: 'keelson', poll });
+  /** The states that eight polls show in as many seconds. */
+  const states = async (respondsMs: number, reachable = true) => {
+    member = { respondsMs, reachable };
+    const seen = new Set<string>();
+    for (let second = 0; second < 8; second++) {
+      const report = monitor.report();
+      for (const ms of [Math.min(respondsMs, 800), 1000 - Math.min(respondsMs, 800)]) {
+        clock.advance(ms);
+        await new Promise(setImmediate);
+      }
+      const [only] = (await report).members;
+      seen.add(only!.reachable ? 'up' : only!.slow ? 'slow' : 'down');
+    }
+    return [...seen];
+  };
+  t.same(await states(4000), ['slow']);
+  t.same(await states(6000), ['slow', 'down']);
+  t.same((await states(1000)).at(-1), 'slow', 'it is back, on a busy machine');
+  t.same(await states(10), ['up']);
+  t.same(await states(10, false), ['down']);
 });
 
 t.test('a history read succeeds although its first progress requests time out', async (t) => {

@@ -1,4 +1,5 @@
 /** The handlers of the inspection routes. They may reject with store errors. */
+import { textAt } from '../../machinery/fields';
 import { badRequest, expired, notFound } from '../../machinery/status';
 import { decodePair } from '../../storage';
 import { booleanQuery, rangeQuery, integerQuery } from '../query';
@@ -9,7 +10,14 @@ import { decodeStates, presentChange, presentPair } from './change';
 import { parseChangeFilter } from './change-filter';
 import { ChangeStream } from './change-stream';
 import { readLog } from './container-log';
-import type { Change, ObjectDetail, ObjectHistory, ObjectPair, TreePage } from './contract';
+import type {
+  AuthorPage,
+  Change,
+  ObjectDetail,
+  ObjectHistory,
+  ObjectPair,
+  TreePage,
+} from './contract';
 import { Deletions } from './deletions';
 import { findEvents } from './events';
 import { readHistory } from './history';
@@ -27,6 +35,7 @@ export class Inspector {
   readonly #dependencies: InspectionSources;
   readonly #catalog: Catalog;
   readonly #deletions = new Deletions();
+  #cluster: string | undefined;
 
   constructor(dependencies: InspectionSources) {
     this.#dependencies = dependencies;
@@ -66,6 +75,19 @@ export class Inspector {
         items.push(withDiff ? { ...change, diff: yamlDiff(change) } : change);
       });
     return { ...refOf(location), items, next, compactRevision };
+  }
+
+  async authors({ query, signal }: ControlRequest): Promise<AuthorPage> {
+    const { authors, loopback } = this.#dependencies;
+    const revisions = query.get('revisions') ?? '';
+    if (/[^\d,]/.test(revisions)) throw badRequest('revisions must be integers between commas');
+    const namespace = { method: 'GET', path: '/api/v1/namespaces/kube-system', signal } as const;
+    this.#cluster ??= textAt(await loopback.send(namespace), 'metadata', 'uid');
+    const items = revisions.split(',').flatMap((text) => {
+      const written = authors.of(Number(text));
+      return written === undefined ? [] : { revision: Number(text), ...written };
+    });
+    return { cluster: this.#cluster, items };
   }
 
   async compare(request: ControlRequest): Promise<ObjectPair> {

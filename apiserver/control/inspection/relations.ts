@@ -5,7 +5,7 @@ import { groupResourceName, type JsonObject, type KubernetesObject } from '../..
 import type { KvResource } from '../../storage';
 import { refOf, storedKey, type Location } from './catalog';
 import { decodeStates } from './change';
-import type { ObjectRef, Owner } from './contract';
+import type { Dependent, Owner } from './contract';
 import { stateAt } from './revisions';
 import { scan, type ScanContext } from './scan';
 
@@ -13,11 +13,11 @@ const SAMPLE_SIZE = 100;
 
 /** A number of objects, and the first of them. */
 export class Sample {
-  readonly first: ObjectRef[] = [];
+  readonly first: Dependent[] = [];
   count = 0;
 
-  add(location: Location): void {
-    if (++this.count <= SAMPLE_SIZE) this.first.push(refOf(location));
+  add(location: Location, facts?: Pick<Dependent, 'phase'>): void {
+    if (++this.count <= SAMPLE_SIZE) this.first.push({ ...refOf(location), ...facts });
   }
 }
 
@@ -66,7 +66,8 @@ export async function findDependents(
       const reference = references.find((each) => each['uid'] === uid);
       if (reference === undefined) return;
       const location = { resource, path: candidate.path };
-      found.all.add(location);
+      const isPod = groupResourceName(resource.resource) === 'pods';
+      found.all.add(location, isPod ? { phase: textAt(candidate.object, 'status', 'phase') } : {});
       if (isTrueAt(reference, 'blockOwnerDeletion')) found.blocking.add(location);
     });
   }

@@ -33,6 +33,7 @@ export function inspectionRoutes(
   });
   return [
     document('history', [...OBJECT_QUERY, 'before', 'limit', 'diff']),
+    document('authors', ['revisions']),
     document('compare', [...OBJECT_QUERY, 'from', 'to']),
     document('object', OBJECT_QUERY),
     document('log', ['namespace', 'name', 'container', 'previous']),

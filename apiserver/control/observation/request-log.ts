@@ -40,6 +40,8 @@ interface Entry extends Pick<
 /** A ring of entries. */
 export class RequestLog {
   readonly #clock: Clock;
+  /** Two processes may start in one millisecond, but have not run for the same time. */
+  readonly #id: string;
   #entries: Entry[] = [];
   #lastId = 0;
   /** The last id before the log was cleared. */
@@ -47,6 +49,7 @@ export class RequestLog {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#id = `${clock.wallMs()}+${clock.monotonicMs()}`;
   }
 
   add(context: RequestContext, status: number, latencyMs: number): void {
@@ -85,7 +88,7 @@ export class RequestLog {
       items.push(decode(start + 1 + index, entry));
       yield;
     }
-    return { items, cursor, dropped: start - wanted };
+    return { items, log: this.#id, cursor, dropped: start - wanted };
   }
 
   clear(): void {

@@ -36,7 +36,7 @@ export function requestsRoute(
         .filter((entry) => status === undefined || entry.status === status)
         .filter((entry) => failure === undefined || entry.failure === failure);
       const excess = Math.max(0, items.length - limit);
-      return { items: items.slice(excess), cursor: page.cursor, dropped: page.dropped + excess };
+      return { ...page, items: items.slice(excess), dropped: page.dropped + excess };
     },
   };
 }

@@ -1,5 +1,6 @@
 /** The text of `keelson du`. */
 import { escapeControls } from '../../../base/encoding/escape-controls';
+import { formatBytes } from '../../../base/encoding/format-bytes';
 import { showBytes } from '../../../base/encoding/key-text';
 import { renderTable } from '../../../base/table';
 import type { UsageRow } from '../../../admin/usage/tally';
@@ -14,15 +15,23 @@ export function formatUsage(report: UsageReport): string {
   const tables = [
     [
       ['KEYS', 'LIVE', 'HISTORY', 'PREFIX'],
-      ...sums.map((it) => [it.keys, size(it.liveBytes), size(it.historyBytes), named(it)]),
+      ...sums.map((it) => [
+        it.keys,
+        formatBytes(it.liveBytes),
+        formatBytes(it.historyBytes),
+        named(it),
+      ]),
     ],
-    [['LIVE', 'LARGEST KEYS'], ...report.largestKeys.map((it) => [size(it.liveBytes), keyOf(it)])],
+    [
+      ['LIVE', 'LARGEST KEYS'],
+      ...report.largestKeys.map((it) => [formatBytes(it.liveBytes), keyOf(it)]),
+    ],
     [
       ['WRITES', 'OLD VERSIONS', 'HISTORY', 'MOST REWRITTEN KEYS'],
       ...report.mostRewrittenKeys.map((it) => [
         it.writes,
         it.historyVersions,
-        size(it.historyBytes),
+        formatBytes(it.historyBytes),
         keyOf(it),
       ]),
     ],
@@ -39,17 +48,12 @@ function keyOf({ key, keyBase64 }: UsageRow): string {
 
 function* notes({ member, revision, compactableBytes, total }: UsageReport): Generator<string> {
   if (member)
-    yield `The whole store takes ${size(member.diskBytes)} of the quota of ${member.name}.`;
+    yield `The whole store takes ${formatBytes(member.diskBytes)} of the quota of ${member.name}.`;
   if (member?.hasLeader === false) yield 'That member has no leader, so its data may be stale.';
   const later = total.historyBytes - compactableBytes;
-  const more = later > 0 ? `, and a later one ${size(later)} more` : '';
-  yield `A compaction at revision ${revision} would free ${size(compactableBytes)} of history${more}.`;
+  const more = later > 0 ? `, and a later one ${formatBytes(later)} more` : '';
+  yield `A compaction at revision ${revision} would free ${formatBytes(compactableBytes)} of history${more}.`;
   if (member?.isFull === true) {
     yield 'ALARM: NOSPACE. A full store compacts by itself: delete live keys, or raise the quota.';
   }
-}
-
-function size(bytes: number): string {
-  const power = Math.min(3, Math.floor(Math.log2(bytes) / 10));
-  return power < 1 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${' KMG'[power]}iB`;
 }

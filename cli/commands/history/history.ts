@@ -6,7 +6,7 @@ import { utf8 } from '../../../base/encoding/bytes';
 import { CommandError } from '../../../base/failure';
 import { ControlClient } from '../../../admin/api/client';
 import { fetchHistory } from '../../../admin/api/history';
-import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
+import { findControlTarget, peersOf, type TargetOptions } from '../../../admin/api/target';
 import { printLines, printStyled } from '../../output/print';
 import { formatHistory } from './format';
 
@@ -22,16 +22,22 @@ export async function runHistory(words: readonly string[], flags: HistoryFlags):
   if (parts.includes('') || parts.length > 2) {
     throw new CommandError(`Expected KIND/NAME, such as deploy/web, not "${words.join(' ')}".`);
   }
-  const client = new ControlClient(findControlTarget(flags));
+  const target = findControlTarget(flags);
+  const client = new ControlClient(target);
   const [first = '', name] = parts;
   const { namespace, reveal } = flags;
   const object =
     name === undefined ? await findNamed(client, first, namespace) : { resource: first, name };
-  const history = await fetchHistory(client, {
-    query: { namespace, ...object, reveal },
-    // Keeps the digits of 64-bit integers.
-    parse: (text) => parseTrustedJson(utf8(text)),
-  });
+  const peers = peersOf(target).map((peer) => new ControlClient(peer));
+  const history = await fetchHistory(
+    client,
+    {
+      query: { namespace, ...object, reveal },
+      // Keeps the digits of 64-bit integers.
+      parse: (text) => parseTrustedJson(utf8(text)),
+    },
+    peers,
+  );
   if (history.items.length === 0) throw new CommandError(notFound(history));
   if (flags.output === 'json') printLines(stringifyJson(history as unknown as Json, 2));
   else printStyled(formatHistory(history));

@@ -6,13 +6,14 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import type { Browser } from 'playwright-core';
 import t, { type Test } from 'tap';
+import { freePorts } from '../../../base/test-support/free-ports';
 import { planCluster, startFromFlags } from '../etcd/test-support/members';
 import { CA, OpenSslPki } from '../etcd/test-support/openssl-pki';
 import { connectStore, openStore } from '../../../runtime/store-entry';
 import { startCluster } from '../../../testing';
 import { pageClient } from '../../../testing/control/test-support';
 import { send } from '../../../testing/test-support';
-import { KEELSON, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
+import { KEELSON, keelson, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
 import {
   hasReadableTables,
   launchChromium,
@@ -21,6 +22,7 @@ import {
   sees,
   visit,
 } from '../../../cluster-test/end-to-end/browser/chromium';
+import { startMachines } from './test-support/machines';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 const KEY = Buffer.from(`/app/\xff/${MARKUP}\n`, 'latin1');
@@ -232,8 +234,29 @@ t.test("a library's store is never kept from its program", { skip: missingChromi
   let store = await openStore({ directory, shared: true });
   t.teardown(() => store.close());
   for (let i = 0; i < 51; i++) await store.put('user:1', String(i));
+  for (let i = 0; i < 40; i++) await store.put(`row:${i}`, 'x'.repeat(1500));
+  await store.put('k'.repeat(3000), 'long');
   const live = await openUi(t, '--data-dir', directory);
   await live.shows('tr', 'leader');
+  for (const view of ['objects', 'requests', 'findings']) {
+    await visit(live.page, `#/${view}`);
+    await live.shows('.empty', new RegExp(`no ${view} view.*without an API server`, 'i'));
+  }
+
+  t.comment('a long key leaves room, and Back returns to the row that was opened');
+  await live.submit('space', 'prefix', '');
+  const rows = live.page.locator('[aria-label=Prefixes] tbody tr');
+  await live.shows('td', '1.5 KiB');
+  t.ok((await rows.filter({ hasText: 'kkk' }).boundingBox())!.height < 100);
+  await live.page.getByText('more rows').first().click();
+  await rows.nth(35).focus();
+  const place = async () => [await rows.nth(35).innerText(), await rows.nth(35).boundingBox()];
+  const before = await place();
+  await live.page.keyboard.press('Enter');
+  await live.shows('tbody', 'added');
+  await live.page.goBack();
+  await sees(t, rows.nth(35).and(live.page.locator(':focus')));
+  t.same(await place(), before);
   await live.click('Load');
   await live.shows('h2', 'Members');
   await store.close();
@@ -276,10 +299,80 @@ t.test('a cluster has both kinds of views', { skip: missingChromium }, async (t)
   await alone.stop();
 });
 
-t.test('keelson up without API servers', { skip: missingChromium }, async (t) => {
+t.test('keelson up with no, one and two API servers', { skip: missingChromium }, async (t) => {
   const cluster = await ProcessCluster.start(['--replicas', '1', '--apiservers', '0']);
   t.teardown(() => cluster.destroy());
-  const { shows, stop } = await openUi(t, '--data-dir', cluster.dataDir);
-  await shows('tr', 'replica-1leader');
+  const alone = await openUi(t, '--data-dir', cluster.dataDir);
+  await alone.shows('tr', 'replica-1leader');
+  await alone.stop();
+  const restart = async (count: string) => {
+    await cluster.stop();
+    await cluster.up(['--replicas', '1', '--apiservers', count, '--port', String(port)]);
+  };
+  const [port] = await freePorts(1);
+  const kubectl = (server: number, line: string) =>
+    cluster.kubectl().ok([`--context=keelson-apiserver-${server}`, ...line.split(' ')]);
+
+  t.comment('an open page finds the second server, and shows each request once');
+  await restart('1');
+  const { page, shows, stop } = await openUi(t, '--data-dir', cluster.dataDir);
+  await visit(page, '#/requests?search=configmaps+create');
+  await cluster.kubectl().ok(['create', 'cm', 'old']);
+  await shows('tbody', '201');
+  await restart('2');
+  const selector = page.getByLabel('API server');
+  await sees(t, selector);
+  await kubectl(1, 'create cm one --as=ann --as-group=system:masters');
+  await shows('tbody', 'ann');
+  t.equal(await page.locator('tbody').count(), 1);
+
+  t.comment('a history has the same authors through either server');
+  await visit(page, '#/changes?resource=cm');
+  await kubectl(2, 'label cm one a=b --as=bob --as-group=system:masters');
+  await kubectl(1, 'delete cm one --as=cy --as-group=system:masters');
+  await shows('.feed', /deleted.* as cy.*modified.* as bob.*added.* as ann/);
+  await visit(page, '#/objects?resource=cm&name=one');
+  await shows('.revisions', /deleted.* as cy.*modified.* as bob.*added.* as ann/);
+  const history = async (server: number) => {
+    const where = ['--data-dir', cluster.dataDir, `--context=keelson-apiserver-${server}`];
+    return (await keelson(['history', 'cm/one', ...where])).stdout;
+  };
+  const [first, second] = await Promise.all([1, 2].map(history));
+  t.match(first, /as ann at .*as bob at .*as cy at /s);
+  t.equal(second, first);
+
+  t.comment('a link to a server that is gone shows the first');
+  await visit(page, '#/requests?server=keelson-apiserver-3&search=delete');
+  await shows('tbody', 'cy');
+  await stop();
+});
+
+const onLinux = missingChromium || (process.platform !== 'linux' && 'needs 127.0.0.0/8');
+
+t.test('several machines with TLS and users', { skip: onLinux }, async (t) => {
+  const { admin, bundleOf, machines, kubectl } = await startMachines(t);
+  await kubectl.ok(['create', 'cm', 'hello']);
+  const { shows, click, submit, stop } = await openUi(t, '--data-dir', admin);
+  await shows('.change', /default\/hello by kubectl.* as kubernetes-admin/);
+  await click('Cluster');
+  for (const name of 'abc') await shows('tr', new RegExp(`^${name}(leader|follower)`));
+  await click('Load');
+  await shows('[data-label=User]', 'keelson store client (apiserver)');
+  await submit('space', 'prefix', '/registry/configmaps/default/');
+  await click('/registry/configmaps/default/hello');
+  await shows('tbody', /added.*Reveal value$/);
+
+  t.comment("a machine's certificate does not widen what a user may see");
+  await t.rejects(openUi(t, '--data-dir', bundleOf('b'), '--user', 'eve:wrong'), /Check --user/);
+  const eve = await openUi(t, '--data-dir', bundleOf('b'), '--user', 'eve:apple');
+  await eve.submit('keys', 'key', '/registry/configmaps/default/hello');
+  await eve.shows('[role=alert]', /permission denied/i);
+  await machines[2]!.kill('SIGTERM');
+  await eve.shows('header', '1 member down');
+  await eve.submit('keys', 'key', '/group/key');
+  await eve.click('Reveal value');
+  await eve.shows('.code', 'shared');
+  await eve.stop();
+  await shows('header', '1 member down');
   await stop();
 });

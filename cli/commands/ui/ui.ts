@@ -1,11 +1,11 @@
 /** `keelson ui`: prints the link, and serves the page until it is stopped. */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { hasCode } from '../../../base/error';
 import { describeFailure } from '../../../base/failure';
 import { InvalidTokenLog } from '../../../base/invalid-token-log';
 import { RealClock, systemRandom } from '../../../base/node';
 import { ControlClient } from '../../../admin/api/client';
-import { findControlTarget, type TargetOptions } from '../../../admin/api/target';
+import { findControlTarget, peersOf, type TargetOptions } from '../../../admin/api/target';
 import { openStoreAccess } from '../../../setup/connect/store-access';
 import { storeRoutes } from '../../../ui/server/store/routes';
 import { withStoreAlone } from '../../../ui/server/store/store-alone';
@@ -43,6 +43,7 @@ export async function runUi(flags: UiFlags, preferredPort: number): Promise<void
     url: target.url,
     // A later `kubectl config use-context` must not move the page to another cluster.
     api: () => findTargets({ ...flags, context: target.context }),
+    apiChangedMs: () => statSync(target.file, { throwIfNoEntry: false })?.mtimeMs,
     store: store === 'none' ? undefined : storeRoutes(() => openStoreAccess(flags), edges),
   });
 }
@@ -87,5 +88,5 @@ function findTargets(options: TargetOptions): UiTargets {
   const servers = shared.backendContexts.map(
     (context) => [context, findControlTarget({ ...options, context })] as const,
   );
-  return { shared, servers: new Map(servers) };
+  return { shared, servers: new Map(servers), peers: peersOf(shared) };
 }

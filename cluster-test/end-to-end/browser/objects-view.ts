@@ -4,6 +4,7 @@ import type { Test } from 'tap';
 import { startKeelson } from '../../../testing';
 import { CONFIG_MAPS, send } from '../../../testing/test-support';
 import { openPage, sees, visit } from './chromium';
+import { checkBack, checkDependents, checkLargeObject, checkRemovedCrd } from './returning';
 
 /** A Pod's state and logs, and the pages of the tree. */
 export async function checkObjectsView(t: Test, browser: Browser): Promise<void> {
@@ -56,6 +57,14 @@ export async function checkObjectsView(t: Test, browser: Browser): Promise<void>
   await sees(t, page.locator('.node', { hasText: 'z309' }));
   await page.getByText('Previous', { exact: true }).click();
   await sees(t, page.locator('.node', { hasText: 'z251' }));
+  await t.test('an object outlives its CRD', (t) => checkRemovedCrd(t, page, k));
+  await t.test('Back returns to the row that was opened', (t) => checkBack(t, page, k));
+  await t.test('a large object', (t) => checkLargeObject(t, page, k));
+  await t.test("a ReplicaSet's Pods", (t) => checkDependents(t, page, k));
+
+  t.comment('a page without the store says so');
+  await visit(page, '#/space');
+  await sees(t, page.getByText(/no Space view here.*--data-dir/));
   t.same([await page.locator('img').count(), problems], [0, []]);
   await page.close();
 }

@@ -35,10 +35,15 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
   t.afterEach(() => page.mouse.move(0, 0));
 
   await t.test('asks for the token, and removes it from the URL', async (t) => {
+    const copied = '#/objects?resource=configmaps&namespace=default&name=web';
+    await visit(page, copied);
     await sees(t, text('no valid token'));
     await page.goto(link);
     await sees(t, text(/^Connected$/));
-    t.equal(new URL(page.url()).hash, '#/changes');
+    t.equal(new URL(page.url()).hash, copied, 'a copied link keeps its place');
+    await page.goto('about:blank');
+    await page.goto(link);
+    await page.waitForURL(/#\/changes$/);
   });
 
   await t.test('a kubectl change appears with its diff', async (t) => {
@@ -92,6 +97,21 @@ t.test('the inspection page', { skip: missingChromium }, async (t) => {
     await sees(t, having('.relations', /OwnersConfigMap\/web.*Blocks deletion.*com\/cleanup/));
     await send(cluster, 'PATCH', `${CONFIG_MAPS}/child`, { metadata: { finalizers: null } });
     await sees(t, having('.revisions tr', 'deleted'));
+  });
+
+  await t.test('a silent member is slow before it is down', async (t) => {
+    await page.keyboard.press('4');
+    const leader = await cluster.leader();
+    const silent = cluster.replicas.find((name) => name !== leader)!;
+    await sees(t, having('tr', `${silent}follower`));
+    await Promise.all([
+      sees(t, having('header .warn', /members? slow/)),
+      sees(t, having('tr', `${silent}slow`)),
+      cluster.pause(silent),
+    ]);
+    await sees(t, having('header .bad', '1 member down'));
+    await cluster.resume(silent);
+    await having('header .badge', 'member').waitFor({ state: 'detached' });
   });
 
   await t.test('markup stays text in annotations, managers, names and messages', async (t) => {

@@ -25,7 +25,7 @@ export function withApi(store: StoreCluster, session: Session, api: ApiInfo): Cl
   session.live = live;
   session.afterStop(() => clients.close());
   session.afterStop(() => live.close());
-  const control = controlApi(live, checkControl, () => thread.call('ui'));
+  const control = controlApi(live, checkControl, () => thread.call('ui'), live.peers);
   const history = (query: KeyQuery | ObjectQuery): Promise<unknown> =>
     isKeyQuery(query) ? store.history(query) : control.history(query);
   return {

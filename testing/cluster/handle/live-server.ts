@@ -31,6 +31,11 @@ export class LiveServer implements ControlCalls {
     return this.#current.url;
   }
 
+  /** The clients of all servers, if there are several. */
+  get peers(): readonly ControlCalls[] {
+    return this.#members.length > 1 ? this.#members.map(({ control }) => control) : [];
+  }
+
   /** Runs a fault or a repair. Calls leave `victim` before it starts, so none meets a reset. */
   async during<Result>(change: () => Promise<Result>, victim = ''): Promise<Result> {
     this.#leaving.push(victim);

@@ -1,6 +1,5 @@
 /** The rows of the change stream. */
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
 import type { Change, SkippedLine } from '../../../apiserver/control/inspection/contract';
 import {
   eventSummary,
@@ -13,6 +12,7 @@ import {
 import { objectHref } from '../../model/route';
 import { ChangeBadge } from '../components/change-badge';
 import { Diff } from '../components/code';
+import { useKept } from '../data/use-kept';
 
 interface ChangeRowProps {
   readonly change: Change;
@@ -22,9 +22,9 @@ interface ChangeRowProps {
 /** A row starts collapsed if its diff is the whole object, or only an Event's counters. */
 export function ChangeRow({ change, showsBookkeeping }: ChangeRowProps): VNode {
   const event = eventSummary(change);
-  const [isOpen, setOpen] = useState(change.type === 'MODIFIED' && event === undefined);
   const writer = formatWriter(change);
   const href = objectHref(change, { tab: 'history', to: String(change.revision) });
+  const [isOpen, setOpen] = useKept(href, change.type === 'MODIFIED' && event === undefined);
   return (
     <details class="change" open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary data-row>
@@ -42,7 +42,14 @@ export function ChangeRow({ change, showsBookkeeping }: ChangeRowProps): VNode {
         </span>
         <span class="muted revision">rev {change.revision}</span>
       </summary>
-      {isOpen && <Diff pair={change} showsBookkeeping={showsBookkeeping} isPreview />}
+      {isOpen && change.tooLarge && (
+        <p class="code note">
+          Too large for this list. <a href={href}>See it in History.</a>
+        </p>
+      )}
+      {isOpen && !change.tooLarge && (
+        <Diff pair={change} showsBookkeeping={showsBookkeeping} isPreview />
+      )}
     </details>
   );
 }

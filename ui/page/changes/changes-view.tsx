@@ -6,7 +6,7 @@ import { FeedPane, PauseControl } from '../components/feed-pane';
 import { Empty, LoadState } from '../components/states';
 import { stream } from '../data/api';
 import { useHeld, useHold } from '../data/use-hold';
-import { useLive, usePoll } from '../data/use-live';
+import { useLive, usePoll, type Source } from '../data/use-live';
 import type { RouteProps } from '../data/use-route';
 import { ChangeRow, GapRow } from './change-row';
 
@@ -16,15 +16,16 @@ const SUGGESTIONS_POLL_MS = 30_000;
 export function ChangesView({ route }: RouteProps): VNode {
   const query = changesQuery(route);
   const key = JSON.stringify(query);
-  const live = useLive<ChangeLog>(key, RECONNECT_MS, async function* ({ value }, signal) {
+  const follow: Source<ChangeLog> = async function* ({ value }, signal) {
     const reader = new ChangeReader(value);
     for await (const chunk of stream('changes', { ...query, after: value?.revision }, signal)) {
       const log = reader.read(chunk);
       if (log !== undefined) yield log;
     }
-  });
-  const hold = useHold(key);
-  const shown = useHeld(live, hold).value;
+  };
+  const live = useLive(key, RECONNECT_MS, follow, { keptAs: 'changes' });
+  const hold = useHold(key, 'changes');
+  const shown = useHeld(live, hold, 'shown changes').value;
   const empty = <Empty title="No changes yet">Matching writes appear here as they happen.</Empty>;
   return (
     <>

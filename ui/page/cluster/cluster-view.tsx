@@ -2,7 +2,8 @@
 import type { VNode } from 'preact';
 import type { ClusterReport, Member } from '../../../apiserver/control/inspection/contract';
 import { currentLeader, lagOf } from '../../model/cluster-health';
-import { formatBytes, formatCount, formatLatency, formatTime } from '../../model/format';
+import { formatBytes } from '../../../base/encoding/format-bytes';
+import { formatCount, formatLatency, formatTime } from '../../model/format';
 import { LoadState } from '../components/states';
 import type { Live } from '../data/use-live';
 import { Plot, type PlotSpec } from './plot';
@@ -79,8 +80,8 @@ function MemberTable({ members }: Pick<ClusterReport, 'members'>): VNode {
 
 function MemberRow({ member, members }: { member: Member; members: readonly Member[] }): VNode {
   const isLeader = member === currentLeader(members);
-  const role = member.reachable ? member.role : 'unreachable';
-  const tone = isLeader ? 'good' : member.reachable ? '' : 'bad';
+  const role = member.reachable ? member.role : member.slow ? 'slow' : 'unreachable';
+  const tone = isLeader ? 'good' : member.reachable ? '' : member.slow ? 'warn' : 'bad';
   return (
     <tr data-row tabIndex={-1}>
       <td>

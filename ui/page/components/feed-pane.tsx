@@ -1,9 +1,10 @@
 /** A live list, newest first, that pauses when it is scrolled, clicked or focused. */
 import type { ComponentChildren, VNode } from 'preact';
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useLayoutEffect } from 'preact/hooks';
 import type { Feed } from '../../model/feed';
 import { formatCount, plural } from '../../model/format';
 import type { Hold } from '../data/use-hold';
+import { useKept } from '../data/use-kept';
 
 /** A running feed renders only this many rows, which bounds the cost of an update. */
 const PAGE_ROWS = 50;
@@ -17,7 +18,7 @@ interface FeedPaneProps<T> {
 
 /** The scrolling part of a view. */
 export function FeedPane<T>({ feed, hold, empty, children }: FeedPaneProps<T>): VNode {
-  const [limit, setLimit] = useState(PAGE_ROWS);
+  const [limit, setLimit] = useKept('feed rows', PAGE_ROWS);
   useLayoutEffect(() => {
     if (!hold.isPaused) setLimit(PAGE_ROWS);
   }, [hold.isPaused]);
@@ -25,7 +26,7 @@ export function FeedPane<T>({ feed, hold, empty, children }: FeedPaneProps<T>): 
   if (total === 0) return empty;
   const evicted = total - entries.length;
   return (
-    <div class="pane" ref={hold.pane} onScroll={hold.onScroll}>
+    <div class="pane feed" ref={hold.pane} onScroll={hold.onScroll}>
       <div onPointerMove={hold.onPointerMove} onPointerDown={hold.pause} onFocusIn={hold.pause}>
         {children(entries.slice(0, limit))}
         <p class="list-end">

@@ -6,10 +6,13 @@ const STORAGE_KEY = 'keelson-token';
 let unsavedToken = '';
 
 /** Moves the token out of the URL, so that bookmarks and screenshots do not contain it. */
-export function adoptToken(): void {
-  const token = /^#token=([\w.~-]+)/.exec(location.hash)?.[1];
+export function adoptToken(event?: HashChangeEvent): void {
+  // The page may have rewritten the address before the event arrives.
+  const token = /^#token=([\w.~-]+)/.exec(new URL(event?.newURL || location.href).hash)?.[1];
   if (token === undefined) return;
-  history.replaceState(null, '', '#/changes');
+  // The tab may show a copied link, which has only waited for the token.
+  const { hash } = new URL(event?.oldURL ?? location.origin);
+  history.replaceState(null, '', hash || '#/');
   try {
     localStorage.setItem(STORAGE_KEY, token);
   } catch {

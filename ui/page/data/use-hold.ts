@@ -1,6 +1,7 @@
 /** Keeps live content still while it is being read. */
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useKept, useKeptRef } from './use-kept';
 import type { Live } from './use-live';
 
 /** The pause state of one scrolling pane. */
@@ -18,12 +19,12 @@ export interface Hold {
 
 const POINTER_REST_MS = 1000;
 
-/** Resumes when `key` changes. */
-export function useHold(key: string): Hold {
+/** Resumes when `key` changes. With `keptAs`, Back returns to a paused pane. */
+export function useHold(key: string, keptAs?: string): Hold {
   const pane = useRef<HTMLDivElement>(null);
   const pointerTimer = useRef<number | undefined>(undefined);
-  const [isRequested, setRequested] = useState(false);
-  const [isScrolled, setScrolled] = useState(false);
+  const [isRequested, setRequested] = useKept(keptAs && `${keptAs} paused`, false);
+  const [isScrolled, setScrolled] = useKept(keptAs && `${keptAs} scrolled`, false);
   const [isPointing, setPointing] = useState(false);
   const resume = (): void => {
     pane.current?.scrollTo(0, 0);
@@ -33,7 +34,11 @@ export function useHold(key: string): Hold {
     setScrolled(false);
     setPointing(false);
   };
-  useLayoutEffect(resume, [key]);
+  const heldKey = useRef(key);
+  useLayoutEffect(() => {
+    if (heldKey.current !== key) resume();
+    heldKey.current = key;
+  }, [key]);
   return {
     pane,
     isPaused: isRequested || isScrolled,
@@ -50,8 +55,8 @@ export function useHold(key: string): Hold {
 }
 
 /** `live` as it was when the hold began. The first result of a new query always gets through. */
-export function useHeld<T>(live: Live<T>, { isHeld }: Hold): Live<T> {
-  const shown = useRef(live);
+export function useHeld<T>(live: Live<T>, { isHeld }: Hold, keptAs?: string): Live<T> {
+  const shown = useKeptRef(keptAs, live);
   const isNewQuery = live.value === undefined || shown.current.value === undefined;
   if (!isHeld || isNewQuery) shown.current = live;
   return shown.current;

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { backoff } from '../../../base/backoff';
 import { RouteError } from '../../model/response';
 import { get, type Query, type Result, type RouteName } from './api';
+import { useKept } from './use-kept';
 
 /** Polled data. Both fields are absent while loading; after a failure, `value` is the last one. */
 export interface Live<T> {
@@ -18,6 +19,8 @@ interface LiveOptions {
   readonly runsHidden?: boolean;
   /** The pause after an error that is not temporary. */
   readonly retryMs?: number;
+  /** Under this name, Back returns to the value, and the source goes on from it. */
+  readonly keptAs?: string;
 }
 
 const RETRY_MS = 1000;
@@ -29,9 +32,9 @@ export function useLive<T>(
   key: string,
   intervalMs: number,
   source: Source<T>,
-  { runsHidden = false, retryMs = RETRY_MS }: LiveOptions = {},
+  { runsHidden = false, retryMs = RETRY_MS, keptAs }: LiveOptions = {},
 ): Live<T> {
-  const [state, setState] = useState<{ key: string; live: Live<T> }>({ key, live: {} });
+  const [state, setState] = useKept<{ key: string; live: Live<T> }>(keptAs, { key, live: {} });
   const current = state.key === key ? state.live : {};
   const isActive = useIsVisible() || runsHidden;
 

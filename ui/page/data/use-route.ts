@@ -27,6 +27,10 @@ export function navigate(route: Route): void {
 
 /** Changes parameters without adding a step to the browser's history. */
 export function updateRoute(changes: Partial<Route>): void {
-  history.replaceState(null, '', formatRoute({ ...parseRoute(location.hash), ...changes }));
+  history.replaceState(
+    history.state,
+    '',
+    formatRoute({ ...parseRoute(location.hash), ...changes }),
+  );
   dispatchEvent(new HashChangeEvent('hashchange'));
 }

@@ -2,7 +2,8 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ObjectDetail } from '../../../apiserver/control/inspection/contract';
-import { formatBytes, qualifiedName } from '../../model/format';
+import { formatBytes } from '../../../base/encoding/format-bytes';
+import { qualifiedName } from '../../model/format';
 import { formatRoute } from '../../model/route';
 import { Yaml } from '../components/code';
 import { BookkeepingToggle, Tab } from '../components/controls';
@@ -27,14 +28,15 @@ export function ObjectPanel({ route }: RouteProps): VNode {
   const live = useHeld(usePoll('object', { resource, namespace, name, reveal }, POLL_MS), hold);
   useCanonicalRoute(route, live.value);
   const isAbsent = live.error?.code === 404;
-  const detail = isAbsent ? undefined : live.value;
+  // A rejection, as for a resource that is no longer known, outdates the last value.
+  const detail = live.error?.isTemporary === false ? undefined : live.value;
   const showsHistory = isAbsent || route.tab === 'history';
   const isPod = detail?.resource === 'pods';
   const logged = isPod && route.tab === 'logs' ? detail.object : undefined;
   const isSecret = resource === 'secrets';
   return (
     <>
-      <Title route={route} last={live.value} isAbsent={isAbsent} />
+      <Title route={route} last={live.value} detail={detail} isAbsent={isAbsent} />
       <div class="toolbar">
         {!isAbsent && <Tabs route={route} isPod={isPod} />}
         {logged ? <LogControls route={route} pod={logged} /> : <BookkeepingToggle route={route} />}
@@ -91,11 +93,11 @@ function Tabs({ route, isPod }: RouteProps & { isPod: boolean }): VNode {
 
 interface TitleProps extends RouteProps {
   readonly last: ObjectDetail | undefined;
+  readonly detail: ObjectDetail | undefined;
   readonly isAbsent: boolean;
 }
 
-function Title({ route, last, isAbsent }: TitleProps): VNode {
-  const detail = isAbsent ? undefined : last;
+function Title({ route, last, detail, isAbsent }: TitleProps): VNode {
   return (
     <div class="object-title">
       <a class="narrow-only" href={formatRoute({ ...route, name: '' })}>

@@ -1,6 +1,6 @@
 /** An object's owners and dependents, and what blocks its deletion. */
 import type { VNode } from 'preact';
-import type { ObjectDetail, ObjectRef } from '../../../apiserver/control/inspection/contract';
+import type { Dependent, ObjectDetail } from '../../../apiserver/control/inspection/contract';
 import { formatCount } from '../../model/format';
 import { objectHref } from '../../model/route';
 
@@ -45,7 +45,12 @@ export function Relations({ detail }: { detail: ObjectDetail }): VNode {
   );
 }
 
-function ObjectLink({ target }: { target: ObjectRef }): VNode {
+function ObjectLink({ target }: { target: Dependent }): VNode {
   const text = `${target.kind}/${target.name}`;
-  return <bdi>{target.resource === '' ? text : <a href={objectHref(target)}>{text}</a>}</bdi>;
+  return (
+    <bdi>
+      {target.resource === '' ? text : <a href={objectHref(target)}>{text}</a>}
+      {target.phase && <span class="muted"> {target.phase}</span>}
+    </bdi>
+  );
 }

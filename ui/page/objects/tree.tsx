@@ -2,7 +2,8 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { NameMatches, TreeNode } from '../../../apiserver/control/inspection/contract';
-import { formatBytes, formatCount, qualifiedName } from '../../model/format';
+import { formatBytes } from '../../../base/encoding/format-bytes';
+import { formatCount, qualifiedName } from '../../model/format';
 import { formatRoute } from '../../model/route';
 import { isOnPath, labelOf, LEVELS, routeAfterClick } from '../../model/tree-path';
 import { Filter } from '../components/controls';

@@ -1,11 +1,11 @@
 /** Logged requests. A failure is explained below its row. */
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
 import type { LoggedRequest } from '../../../apiserver/control/inspection/contract';
 import type { Feed } from '../../model/feed';
 import { formatLatency, formatTime } from '../../model/format';
 import { FAILURE_LABELS, resourceOf, targetOf } from '../../model/request-log';
 import { objectHref } from '../../model/route';
+import { useKept } from '../data/use-kept';
 import { Client } from './client';
 
 /** A table of requests. Its columns have fixed widths, so that new rows do not shift them. */
@@ -34,7 +34,7 @@ export function RequestTable({ entries }: Pick<Feed<LoggedRequest>, 'entries'>):
 }
 
 function RequestRows({ request }: { request: LoggedRequest }): VNode {
-  const [isOpen, setOpen] = useState(false);
+  const [isOpen, setOpen] = useKept(`request ${request.id} ${request.timeMs}`, false);
   const { failure, reason, message, faults = [] } = request;
   const isRoutine = failure === 'other' && request.status < 500;
   const tone = failure === undefined ? '' : isRoutine ? 'warn' : 'bad';

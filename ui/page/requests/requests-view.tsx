@@ -13,7 +13,7 @@ import { FeedPane, PauseControl } from '../components/feed-pane';
 import { Empty, LoadState } from '../components/states';
 import { get } from '../data/api';
 import { useHeld, useHold } from '../data/use-hold';
-import { useLive, usePoll, type Live } from '../data/use-live';
+import { useLive, usePoll, type Live, type Source } from '../data/use-live';
 import type { RouteProps } from '../data/use-route';
 import { RequestTable } from './request-table';
 import { WatchTable } from './watch-table';
@@ -22,9 +22,9 @@ const POLL_MS = 1000;
 const OUTCOMES = Object.entries({ '': 'All outcomes', failed: 'All failures', ...FAILURE_LABELS });
 
 export function RequestsView({ route }: RouteProps): VNode {
-  const hold = useHold(JSON.stringify(route));
+  const hold = useHold(JSON.stringify(route), 'requests');
   const requests = useRequests(route);
-  const shown = useHeld(requests, hold).value;
+  const shown = useHeld(requests, hold, 'shown requests').value;
   const watches = useHeld(usePoll('watches', { server: route.server }, POLL_MS), hold);
   const matching = selectWatches(watches.value?.items ?? [], route.search);
   const behind = matching.filter(({ caughtUp }) => !caughtUp).length;
@@ -72,10 +72,12 @@ export function RequestsView({ route }: RouteProps): VNode {
 
 function useRequests({ server, search, outcome }: Route): Live<RequestLog> {
   const key = JSON.stringify([server, search, outcome]);
-  return useLive<RequestLog>(key, POLL_MS, async function* ({ value, error }, signal) {
-    // After a failure the server may be a new process, in which the cursor means something else.
-    const log = error === undefined ? value : undefined;
-    const page = await get('requests', { server, after: log?.cursor }, signal);
-    yield appendRequests(log, page, { search, outcome });
-  });
+  const poll: Source<RequestLog> = async function* ({ value }, signal) {
+    const page = await get('requests', { server, after: value?.cursor }, signal);
+    const filter = { search, outcome };
+    if (value === undefined || value.log === page.log) yield appendRequests(value, page, filter);
+    // A restart or a load balancer has led to another process, where the cursor has no meaning.
+    else yield appendRequests(undefined, await get('requests', { server }, signal), filter);
+  };
+  return useLive(key, POLL_MS, poll, { keptAs: 'requests' });
 }

@@ -2,10 +2,12 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Cell, StoreReport } from '../../../apiserver/control/inspection/contract';
-import { formatBytes, formatCount, plural, segmentsOf } from '../../model/format';
+import { formatBytes } from '../../../base/encoding/format-bytes';
+import { formatCount, plural, segmentsOf } from '../../model/format';
 import { formatRoute } from '../../model/route';
 import { Lines } from '../components/code';
 import { LoadState } from '../components/states';
+import { useKept } from '../data/use-kept';
 import { useRequest, type Live } from '../data/use-live';
 import { restoreRowFocus } from '../shortcuts';
 
@@ -43,7 +45,7 @@ export function Report(props: ReportProps): VNode {
 }
 
 function Table({ title, rows, limit = 10, separator = '/' }: TableProps): VNode {
-  const [isWhole, setWhole] = useState(false);
+  const [isWhole, setWhole] = useKept(`whole ${title}`, false);
   const columns = Object.keys(rows[0] ?? {}).flatMap((name) => {
     const cell = rows.find((row) => (row[name] ?? '') !== '')?.[name];
     const isNumber = typeof cell === 'object' ? 'bytes' in cell : typeof cell === 'number';
@@ -82,14 +84,18 @@ function Table({ title, rows, limit = 10, separator = '/' }: TableProps): VNode 
 }
 
 function content(cell: Cell, separator: string): VNode | string {
-  if (typeof cell === 'string') return cell && <bdi>{breakable(cell)}</bdi>;
+  if (typeof cell === 'string') return cell && <bdi title={cell}>{breakable(cell)}</bdi>;
   if (typeof cell === 'number') return formatCount(cell < 10 ? cell : Math.round(cell));
   if ('bytes' in cell) return formatBytes(Math.round(cell.bytes));
   if ('key' in cell)
-    return <a href={formatRoute({ view: 'keys', name: cell.key })}>{breakable(cell.key)}</a>;
+    return (
+      <a href={formatRoute({ view: 'keys', name: cell.key })} title={cell.key}>
+        {breakable(cell.key)}
+      </a>
+    );
   if ('value' in cell) return <Value key={JSON.stringify(cell)} {...cell} />;
   return (
-    <a href={formatRoute({ view: 'space', prefix: cell.prefix, separator })}>
+    <a href={formatRoute({ view: 'space', prefix: cell.prefix, separator })} title={cell.prefix}>
       {breakable(cell.prefix)}
     </a>
   );

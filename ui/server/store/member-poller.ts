@@ -20,13 +20,19 @@ export class MemberPoller implements MemberSource {
   readonly #lists: MemberList[] = [];
   #known: readonly MemberInfo[] = [];
   #isClosed = false;
+  #polling: Promise<readonly Member[]> | undefined;
 
   constructor(access: StoreAccess, clock: Clock) {
     this.#access = access;
     this.#clock = clock;
   }
 
-  async poll(): Promise<readonly Member[]> {
+  /** A connection takes one question at a time, so overlapping calls share a poll. */
+  poll(): Promise<readonly Member[]> {
+    return (this.#polling ??= this.#poll().finally(() => (this.#polling = undefined)));
+  }
+
+  async #poll(): Promise<readonly Member[]> {
     // Asked at the same moment, or the wait for a silent endpoint would look like another's lag.
     const addresses = new Set([...this.#access.endpoints, ...this.#connections.keys()]);
     const given = await Promise.all([...addresses].map((address) => this.#ask(address)));
