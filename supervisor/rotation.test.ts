@@ -114,7 +114,10 @@ t.test('a step waits for the previous one, and the last revokes what was issued'
   await published();
 
   await rotate(dataDir, 'trust');
-  await t.rejects(rotate(dataDir, 'reissue'), /a \(.*store-ca.crt\n.*-a .*service-account.pub/);
+  await t.rejects(
+    rotate(dataDir, 'reissue'),
+    /a \(.*store-ca.crt, api-ca.crt\n.*-a .*service-account.pub/,
+  );
   await copy();
   await published();
   t.equal(await keyCount(), 2);
