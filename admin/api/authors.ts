@@ -11,7 +11,7 @@ type Written = Pick<Change, 'author' | 'timeMs'>;
 
 /** As many as an API server keeps. */
 const REVISIONS_MAX = 10_000;
-/** It includes the connection, which a lost machine neither accepts nor refuses. */
+/** The time includes the connection, which a lost machine neither accepts nor refuses. */
 const TIMEOUT_MS = 3_000;
 
 /** Remembers what it has learned, so that an author stays when its server is slow or gone. */

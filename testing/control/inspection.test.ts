@@ -149,6 +149,7 @@ t.test('custom resources need neither their conversion webhook nor their CRD', a
   const crd = { resource: 'crd', name: 'widgets.example.com' };
   t.match((await page.get('object', crd)).blockers, [{ objects: [{ name: 'w' }] }]);
   await k.reset();
+  await send(k, 'POST', WIDGETS, widget('w'));
   await send(k, 'DELETE', `${CRDS}/${crd.name}`);
   await k.waitFor(crd, 'deleted');
   const { lines } = await page.firstBatch({ namespace: 'default', recent: 1 });

@@ -118,6 +118,7 @@ export const ROWS: readonly Row[] = [
   ['ui/server/', 'testing', 'commands'],
   ['ui/', 'testing'],
   ['cli/commands/ui/store-page', 'testing'],
+  ['cli/commands/ui/servers-page', 'testing'],
   ['cluster-test/end-to-end/browser/', 'testing'],
   ['cluster-test/end-to-end/control-plane/', 'testing'],
 

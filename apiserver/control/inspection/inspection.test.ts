@@ -192,11 +192,11 @@ t.test('a silent member is down only after a longer wait, a failed one at once',
     return [{ address: 'a', reachable: reachable && respondsMs < timeoutMs } as Member];
   };
   const monitor = new ClusterMonitor(clock, new WriteStats(clock), { storage: 'keelson', poll });
-  /** The states that eight polls show in as many seconds. */
+  /** The states that 12 polls show in as many seconds: enough for two of the longer waits. */
   const states = async (respondsMs: number, reachable = true) => {
     member = { respondsMs, reachable };
     const seen = new Set<string>();
-    for (let second = 0; second < 8; second++) {
+    for (let second = 0; second < 12; second++) {
       const report = monitor.report();
       for (const ms of [Math.min(respondsMs, 800), 1000 - Math.min(respondsMs, 800)]) {
         clock.advance(ms);

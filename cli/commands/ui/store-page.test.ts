@@ -1,66 +1,23 @@
 /** The store's views in Chromium, through `keelson ui`, on each kind of store. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { text } from 'node:stream/consumers';
-import type { Browser } from 'playwright-core';
 import t, { type Test } from 'tap';
-import { freePorts } from '../../../base/test-support/free-ports';
 import { planCluster, startFromFlags } from '../etcd/test-support/members';
 import { CA, OpenSslPki } from '../etcd/test-support/openssl-pki';
 import { connectStore, openStore } from '../../../runtime/store-entry';
 import { startCluster } from '../../../testing';
-import { pageClient } from '../../../testing/control/test-support';
 import { send } from '../../../testing/test-support';
-import { KEELSON, keelson, ProcessCluster } from '../../../cluster-test/launch/process-cluster';
 import {
   hasReadableTables,
-  launchChromium,
   missingChromium,
-  openPage,
   sees,
   visit,
 } from '../../../cluster-test/end-to-end/browser/chromium';
-import { startMachines } from './test-support/machines';
+import { browser, openUi } from './test-support/open-ui';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 const KEY = Buffer.from(`/app/\xff/${MARKUP}\n`, 'latin1');
 const SHOWN_KEY = `/app/\\xff/${MARKUP}\\x0a`;
 const root = t.testdir();
-let launched: Promise<Browser> | undefined;
-const browser = () => (launched ??= launchChromium(t));
-
-/** Rejects with the command's error output if it prints no link. */
-async function openUi(t: Test, ...flags: string[]) {
-  const child = spawn(process.execPath, [KEELSON, 'ui', '--port', '0', ...flags]);
-  const exited = once(child, 'exit');
-  const errors = text(child.stderr);
-  t.teardown(() => child.kill());
-  const line = await createInterface(child.stdout)[Symbol.asyncIterator]().next();
-  if (line.done === true) throw new Error(await errors);
-  const link = flags.includes('--json')
-    ? (JSON.parse(line.value) as { link: string }).link
-    : line.value;
-  const { page, problems } = await openPage(await browser(), link);
-  return {
-    page,
-    routes: pageClient(link),
-    shows: (selector: string, hasText: string | RegExp) =>
-      sees(t, page.locator(selector, { hasText })),
-    click: (name: string) => page.getByText(name, { exact: true }).first().click(),
-    submit: async (view: string, field: string, value: string) => {
-      await visit(page, `#/${view}`);
-      await page.locator(`[name=${field}]`).fill(value);
-      await page.keyboard.press('Enter');
-    },
-    stop: async () => {
-      child.kill();
-      t.same([await exited, problems], [[0, null], []], 'a clean exit, and no error in the page');
-      await page.close();
-    },
-  };
-}
 
 /** Three members with TLS, root, and a user named `MARKUP` who may use `/app/`. */
 async function startMembers(t: Test) {
@@ -292,87 +249,20 @@ t.test('a cluster has both kinds of views', { skip: missingChromium }, async (t)
   await click('Reveal value');
   await shows('.code', btoa('hunter'));
   t.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
+
+  t.comment('a step right after the first rendering is not taken back');
+  await page.addInitScript(`new MutationObserver((_, observer) => {
+    if (document.querySelector('nav a') === null) return;
+    observer.disconnect();
+    location.hash = '#/keys';
+  }).observe(document, { subtree: true, childList: true })`);
+  await page.goto(new URL('/', page.url()).href);
+  await shows('.empty', 'Enter a key');
+  await page.waitForResponse(/\/cluster/);
+  t.equal(new URL(page.url()).hash, '#/keys');
   await stop();
   await cluster.kill(cluster.apiservers[0]!);
   const alone = await openUi(t, '--data-dir', cluster.dataDir);
   await alone.shows('tr', 'replica-1leader');
   await alone.stop();
-});
-
-t.test('keelson up with no, one and two API servers', { skip: missingChromium }, async (t) => {
-  const cluster = await ProcessCluster.start(['--replicas', '1', '--apiservers', '0']);
-  t.teardown(() => cluster.destroy());
-  const alone = await openUi(t, '--data-dir', cluster.dataDir);
-  await alone.shows('tr', 'replica-1leader');
-  await alone.stop();
-  const restart = async (count: string) => {
-    await cluster.stop();
-    await cluster.up(['--replicas', '1', '--apiservers', count, '--port', String(port)]);
-  };
-  const [port] = await freePorts(1);
-  const kubectl = (server: number, line: string) =>
-    cluster.kubectl().ok([`--context=keelson-apiserver-${server}`, ...line.split(' ')]);
-
-  t.comment('an open page finds the second server, and shows each request once');
-  await restart('1');
-  const { page, shows, stop } = await openUi(t, '--data-dir', cluster.dataDir);
-  await visit(page, '#/requests?search=configmaps+create');
-  await cluster.kubectl().ok(['create', 'cm', 'old']);
-  await shows('tbody', '201');
-  await restart('2');
-  const selector = page.getByLabel('API server');
-  await sees(t, selector);
-  await kubectl(1, 'create cm one --as=ann --as-group=system:masters');
-  await shows('tbody', 'ann');
-  t.equal(await page.locator('tbody').count(), 1);
-
-  t.comment('a history has the same authors through either server');
-  await visit(page, '#/changes?resource=cm');
-  await kubectl(2, 'label cm one a=b --as=bob --as-group=system:masters');
-  await kubectl(1, 'delete cm one --as=cy --as-group=system:masters');
-  await shows('.feed', /deleted.* as cy.*modified.* as bob.*added.* as ann/);
-  await visit(page, '#/objects?resource=cm&name=one');
-  await shows('.revisions', /deleted.* as cy.*modified.* as bob.*added.* as ann/);
-  const history = async (server: number) => {
-    const where = ['--data-dir', cluster.dataDir, `--context=keelson-apiserver-${server}`];
-    return (await keelson(['history', 'cm/one', ...where])).stdout;
-  };
-  const [first, second] = await Promise.all([1, 2].map(history));
-  t.match(first, /as ann at .*as bob at .*as cy at /s);
-  t.equal(second, first);
-
-  t.comment('a link to a server that is gone shows the first');
-  await visit(page, '#/requests?server=keelson-apiserver-3&search=delete');
-  await shows('tbody', 'cy');
-  await stop();
-});
-
-const onLinux = missingChromium || (process.platform !== 'linux' && 'needs 127.0.0.0/8');
-
-t.test('several machines with TLS and users', { skip: onLinux }, async (t) => {
-  const { admin, bundleOf, machines, kubectl } = await startMachines(t);
-  await kubectl.ok(['create', 'cm', 'hello']);
-  const { shows, click, submit, stop } = await openUi(t, '--data-dir', admin);
-  await shows('.change', /default\/hello by kubectl.* as kubernetes-admin/);
-  await click('Cluster');
-  for (const name of 'abc') await shows('tr', new RegExp(`^${name}(leader|follower)`));
-  await click('Load');
-  await shows('[data-label=User]', 'keelson store client (apiserver)');
-  await submit('space', 'prefix', '/registry/configmaps/default/');
-  await click('/registry/configmaps/default/hello');
-  await shows('tbody', /added.*Reveal value$/);
-
-  t.comment("a machine's certificate does not widen what a user may see");
-  await t.rejects(openUi(t, '--data-dir', bundleOf('b'), '--user', 'eve:wrong'), /Check --user/);
-  const eve = await openUi(t, '--data-dir', bundleOf('b'), '--user', 'eve:apple');
-  await eve.submit('keys', 'key', '/registry/configmaps/default/hello');
-  await eve.shows('[role=alert]', /permission denied/i);
-  await machines[2]!.kill('SIGTERM');
-  await eve.shows('header', '1 member down');
-  await eve.submit('keys', 'key', '/group/key');
-  await eve.click('Reveal value');
-  await eve.shows('.code', 'shared');
-  await eve.stop();
-  await shows('header', '1 member down');
-  await stop();
 });
