@@ -29,6 +29,9 @@ t.test('R90: counters survive u64 and varint exactly; 2^53 is rejected', (t) => 
   );
   const view = new DataView(new ArrayBuffer(8));
   t.throws(() => writeU64(view, 0, 2 ** 53), InvariantError);
+  for (const value of [-1, 0.5, 2 ** 53]) {
+    t.throws(() => writeVarint(new Uint8Array(12), 0, value), InvariantError);
+  }
   view.setUint32(0, 0x20_0000);
   t.throws(() => readU64(view, 0), RangeError);
   t.throws(() => new VarintReader(Uint8Array.from([0x80])).next(), RangeError);

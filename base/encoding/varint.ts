@@ -1,6 +1,5 @@
 /** Variable-length integers of stored records: seven bits a byte, lowest first. */
-import { assert } from '../assert';
-import { isCounter } from './safe-integer';
+import { InvariantError } from '../assert';
 
 /** The most bytes that a counter takes: ceil(53 / 7). */
 export const VARINT_BYTES_MAX = 8;
@@ -14,7 +13,10 @@ export function varintLength(value: number): number {
 
 /** Writes a counter at `offset` and returns the offset after it. */
 export function writeVarint(target: Uint8Array, offset: number, value: number): number {
-  assert(isCounter(value), 'a stored counter is a safe integer', { value });
+  // Not by `assert`, whose calls and details a list would pay six times for each key.
+  if (!Number.isSafeInteger(value) || value < 0) {
+    throw new InvariantError('a stored counter is a safe integer', { value });
+  }
   let rest = value;
   let at = offset;
   while (rest >= 0x80) {
