@@ -260,9 +260,7 @@ export class RaftLog {
 
   /** Whether there are entries to apply and the apply backlog is below `bytesMax`. */
   hasAppliable(bytesMax: number): boolean {
-    const { applyingIndex } = this;
-    if (applyingIndex >= this.commitIndex || applyingIndex >= this.stableIndex) return false;
-    return !this.isApplyBacklogFull(bytesMax);
+    return this.applyingIndex < this.#appliableIndex && !this.isApplyBacklogFull(bytesMax);
   }
 
   /** Whether the entries that are handed out but not applied have reached `bytesMax`. */
@@ -277,8 +275,7 @@ export class RaftLog {
   handToApply(bytesMax: number): readonly Entry[] {
     if (!this.hasAppliable(bytesMax)) return [];
     const from = (this.applyingIndex + 1) as Index;
-    const to = (Math.min(this.commitIndex, this.stableIndex) + 1) as Index;
-    const entries = this.entries(from, to, bytesMax);
+    const entries = this.entries(from, (this.#appliableIndex + 1) as Index, bytesMax);
     const last = entries.at(-1);
     assert(last !== undefined && entries[0]?.index === from, 'apply gets the next entries', {
       from,
@@ -301,6 +298,10 @@ export class RaftLog {
     while ((this.#applying[0]?.index ?? Infinity) <= index) {
       this.#applyingBytes -= this.#applying.shift()?.bytes ?? 0;
     }
+  }
+
+  get #appliableIndex(): Index {
+    return Math.min(this.commitIndex, this.stableIndex) as Index;
   }
 }
 
