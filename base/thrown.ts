@@ -16,12 +16,7 @@ export function describeThrown(value: unknown): string {
 
 /** The value if it is an `Error`, or else an `Error` with it as the cause. Never throws. */
 export function toError(value: unknown): Error {
-  try {
-    if (Error.isError(value)) return value;
-  } catch {
-    // A proxy that is revoked, or whose trap has thrown.
-  }
-  return new Error(describeThrown(value), { cause: value });
+  return Error.isError(value) ? value : new Error(describeThrown(value), { cause: value });
 }
 
 /** Also ends a chain of causes that is a cycle. */

@@ -7,7 +7,7 @@
  * as those before it fill the result.
  */
 import { assertNever } from '../../base/assert';
-import { EMPTY_BYTES } from '../../base/encoding/bytes';
+import { copyBytes, EMPTY_BYTES } from '../../base/encoding/bytes';
 import { Heap } from '../../base/bundled/heap-js';
 import { pairBytes } from '../answer-size';
 import type { KeyValue, Selection, SortTarget } from '../kv';
@@ -19,7 +19,10 @@ export type OnPart = (part: {
   readonly keyValues: readonly KeyValue[];
 }) => void;
 
-/** Receives a pair as its record, and is done with it when it returns. */
+/**
+ * Receives a pair as its record, and is done with it when it returns. Unlike a part, a record is
+ * not authorized by itself, so nothing of it may be sent before the list has succeeded.
+ */
 export type OnRecord = (record: ChangeCursor, offset: number) => void;
 
 /** Small enough to stay in the CPU cache between reading and sending. */
@@ -190,8 +193,13 @@ class SortingPicker implements PairPicker {
     return this.#left > 0;
   }
 
+  /** The few pairs that stay get their own bytes, or each would hold those of many that do not. */
   takeRecord(record: ChangeCursor): boolean {
-    return this.take(record.pair());
+    if (!isWithin(record, this.#wanted.selection ?? {})) return true;
+    const lent = record.lendPair();
+    const isBehindAll = this.#more && this.#compare(lent, this.#kept.peek() as KeyValue) > 0;
+    if (isBehindAll) return --this.#left > 0;
+    return this.take({ ...lent, key: copyBytes(lent.key), value: copyBytes(lent.value) });
   }
 
   finish(): PickedPairs {

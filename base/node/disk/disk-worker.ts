@@ -11,6 +11,7 @@
  */
 import type * as Fs from 'node:fs';
 import type { MessagePort, Worker } from 'node:worker_threads';
+import { describeWithCauses } from '../../thrown';
 import { startThread } from '../process/inheritance';
 
 /** What one request may carry; longer writes take several, and the last one syncs. */
@@ -71,7 +72,10 @@ export class DiskWorker {
     );
     this.#worker.on('message', (response: WriteResponse) => this.#finish(response));
     this.#worker.on('messageerror', (error) => void this.#stop(error));
-    this.#worker.on('error', (error: Error) => (this.#failure ??= error));
+    this.#worker.on('error', (cause) => {
+      const message = `the WAL writer thread has crashed: ${describeWithCauses(cause)}`;
+      this.#failure ??= new Error(message, { cause });
+    });
     this.#worker.on('exit', () => this.#rejectAll());
     // The thread keeps the process alive only while a write is pending.
     this.#worker.unref();

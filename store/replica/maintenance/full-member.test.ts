@@ -320,3 +320,17 @@ t.test('on a tight disk, leases expire on time, and removed records are freed', 
   await wait(3);
   t.ok(passes().length > 0);
 });
+
+t.test('the cache of records stays within the memory budget', async (t) => {
+  const lookupsWith = async (cacheBytes: number): Promise<number> => {
+    const memory = { ...memoryBudget(), cacheBytes };
+    const { leader, run, wait, own, fill } = await setUp(t, 1, { memory });
+    await fill((n) => `k${n}`, 60, { bytes: 100_000 });
+    await wait(3);
+    const engine = leader.engines.current;
+    const lookups = t.capture(engine, 'getSync', engine.getSync.bind(engine));
+    await run(own().get(utf8('k0/0')));
+    return lookups().length;
+  };
+  t.same([await lookupsWith(4 * MIB), await lookupsWith(8 * MIB)], [1, 0]);
+});

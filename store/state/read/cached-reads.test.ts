@@ -1,7 +1,7 @@
 /** Which reads of a state use its cache, which must not, and when a record leaves it (S56). */
 import t from 'tap';
 import { fromUtf8, utf8 } from '../../../base/encoding/bytes';
-import { changeKey } from '../../mvcc';
+import { ChangeCursor, changeKey } from '../../mvcc';
 import { tuningWith, type StoreTuning } from '../../tuning';
 import { exported } from '../apply/test-support';
 import { StateStore } from '../state-store';
@@ -84,8 +84,21 @@ t.test('S56 a value leaves the cache with its record, and with its state', async
   await bench.apply(compact(4));
   await settle(store);
   t.same(held(), [false, true]);
+  const cursor = new ChangeCursor();
+  t.ok(store.cache.read(4, 0, cursor));
   await store.retire();
-  t.same([held(), store.cache.memoryBytes], [[false, false], 0]);
+  t.same([cursor.bytes.some(Boolean), store.cache.memoryBytes], [false, 0]);
+});
+
+t.test('a sorted range holds only the bytes of its result', async (t) => {
+  const { store, bench } = await open();
+  const valueOf = (i: number): string => String(1_000 + ((i * 7) % 1_000)).padEnd(100);
+  await bench.apply(txnOf(times(1_000, (i) => quiet(put(`k${1_000 + i}`, valueOf(i))))));
+  const selection = { sortBy: 'value', order: 'ascending' } as const;
+  const { keyValues, more } = await store.ranges.list(ALL, { selection, limit: 10 });
+  const values = keyValues.map(({ value }) => value);
+  t.same([values.map(fromUtf8).map(Number), more], [times(10, (i) => 1_000 + i), true]);
+  t.same(new Set(values.map(({ buffer }) => buffer.byteLength)), new Set([100]));
 });
 
 t.test('a long read from the cache lets the event loop turn', async (t) => {
