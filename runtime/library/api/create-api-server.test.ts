@@ -122,7 +122,7 @@ t.test('a store remembers its Kubernetes version, which moves only up', async (t
   await start('1.36');
   await t.rejects(start('1.35'), /is at Kubernetes 1.36/);
   await start('latest');
-  await t.rejects(start('1.36'), /is at Kubernetes 1.37 and cannot move down/);
+  await t.rejects(start('1.36'), /is at Kubernetes 1.38 and cannot move down/);
   await put(String(key), '1.99', (await kv.get(key)).keyValue!.modRevision);
   await t.rejects(start(), /at Kubernetes "1.99".* Upgrade keelson/);
 

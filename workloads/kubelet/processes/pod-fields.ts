@@ -82,7 +82,7 @@ const ACTIONS: Verdicts = {
   exec: honoured('command'),
   httpGet: {
     ...honoured('host path port scheme'),
-    protocol: UNSUPPORTED,
+    protocol: reported('the request uses HTTP/1.1', (value) => value === 'HTTP2'),
     httpHeaders: honoured('name value'),
   },
   tcpSocket: honoured('host port'),
@@ -131,12 +131,15 @@ const CONTAINER: Verdicts = {
     // No volume has mounts of its own, and no container can make one.
     ...irrelevant('recursiveReadOnly mountPropagation'),
   },
-  volumeDevices: reported(NO_PRIVILEGES),
+  ...all('volumeDevices hostCgroupNamespace', reported(NO_PRIVILEGES)),
   ...all('livenessProbe readinessProbe startupProbe', {
     ...ACTIONS,
     ...honoured('initialDelaySeconds timeoutSeconds periodSeconds terminationGracePeriodSeconds'),
     ...honoured('successThreshold failureThreshold'),
-    grpc: { ...honoured('port service'), mode: UNSUPPORTED },
+    grpc: {
+      ...honoured('port service'),
+      mode: reported('the call is not encrypted', (value) => value === 'TLS'),
+    },
   }),
   lifecycle: {
     ...all('postStart preStop', { ...ACTIONS, sleep: honoured('seconds') }),
@@ -146,6 +149,7 @@ const CONTAINER: Verdicts = {
     ...COMMON_SECURITY,
     readOnlyRootFilesystem: ISOLATED,
     privileged: reported(NO_PRIVILEGES),
+    cgroupOptions: UNSUPPORTED,
     procMount: reported(NO_PRIVILEGES, (value) => value !== 'Default'),
     allowPrivilegeEscalation: (value, { level, isLoaded }) => {
       if (level === 'shared') return value === false ? SHARED : undefined;
@@ -252,6 +256,7 @@ export const POD_FIELDS: Verdicts = {
   dnsPolicy: reported(SHARED, (value, { level }) => level === 'shared' && value === 'None'),
   dnsConfig: { ...all('nameservers searches', ISOLATED), options: all('name value', ISOLATED) },
   ...all('hostPID hostIPC resourceClaims', reported(NO_PRIVILEGES)),
+  podNetwork: UNSUPPORTED,
   hostUsers: reported('Pods share their users', (value) => value === false),
   runtimeClassName: reported('all containers have the same runtime'),
   securityContext: {
