@@ -231,3 +231,38 @@ void t.test('in 1.37, claims report their use, and a StatefulSet has maxUnavaila
   await pendingAfter({ replicas: 0 });
   t.equal(await unused(), 'True');
 });
+
+void t.test('in 1.38, a StatefulSet with Recreate first deletes all old Pods', async (t) => {
+  const sim = await start(t, { kubernetesVersion: '1.38' });
+  const spec = { replicas: 3, updateStrategy: { type: 'Recreate' } };
+  await create(sim, [manifests.workload('StatefulSet', sized('1m'), spec)]);
+  const stateAfter = async (cpu: string) => {
+    await sim.client.patch(kinds.STATEFUL_SETS, named('web'), {
+      spec: { template: { spec: sized(cpu) } },
+    });
+    await sim.advance(120_000);
+    const pods = await sim.client.list(PODS);
+    const progress = conditionOf(await first(sim, kinds.STATEFUL_SETS), 'Progressing');
+    return [pods.map(({ status }) => status.phase), progress?.reason];
+  };
+  const running = ['Running', 'Running', 'Running'];
+  t.same(await stateAfter('1m'), [running, undefined]);
+  t.same(await stateAfter('100'), [['Pending'], 'RecreateInProgress']);
+  t.same(await stateAfter('2m'), [running, 'RecreateCompleted']);
+});
+
+void t.test('from 1.38, maxUnavailable is a share of the Pods above the partition', async (t) => {
+  for (const [kubernetesVersion, pending] of Object.entries({ '1.37': 2, '1.38': 1 })) {
+    const sim = await start(t, { kubernetesVersion });
+    const updateStrategy = { rollingUpdate: { maxUnavailable: '50%', partition: 2 } };
+    const spec = { replicas: 4, podManagementPolicy: 'Parallel', updateStrategy };
+    await create(sim, [manifests.workload('StatefulSet', sized('1m'), spec)]);
+    await sim.advance(60_000);
+    await sim.client.patch(kinds.STATEFUL_SETS, named('web'), {
+      spec: { template: { spec: sized('100') } },
+    });
+    await sim.advance(60_000);
+    const pods = await sim.client.list(PODS, { fieldSelector: 'status.phase=Pending' });
+    t.equal(pods.length, pending, kubernetesVersion);
+  }
+});

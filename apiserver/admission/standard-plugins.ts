@@ -82,8 +82,15 @@ function pluginsByName(
     NamespaceLifecycle: new NamespaceLifecycle(namespaces, {
       allowsUpdates: parts.gates.isEnabled('UpdatesWithoutNamespace'),
     }),
-    LimitRanger: new LimitRanger(storage('limitranges')),
-    ServiceAccount: new ServiceAccount({ accounts: storage('serviceaccounts'), clock, random }),
+    LimitRanger: new LimitRanger(storage('limitranges'), {
+      sparesUnchanged: parts.gates.isEnabled('LimitsSpareUnchanged'),
+    }),
+    ServiceAccount: new ServiceAccount({
+      accounts: storage('serviceaccounts'),
+      clock,
+      random,
+      checksEveryUse: parts.gates.isEnabled('EverySecretMountable'),
+    }),
     TaintNodesByCondition: taintNodesByCondition,
     PodSecurity: new PodSecurity(
       {
@@ -111,12 +118,13 @@ function pluginsByName(
     DefaultIngressClass: new DefaultClass(DEFAULT_INGRESS_CLASS, ingressClasses),
     PodTopologyLabels: podTopologyLabels(storage('nodes')),
     NodeDeclaredFeatureValidator: nodeDeclaredFeatureValidator(storage('nodes')),
-    PodResizeValidator: podResizeValidator(storage('nodes')),
+    PodResizeValidator: podResizeValidator(storage('nodes'), parts.gates),
     ...dynamicPlugins(parts),
     ResourceQuota: new ResourceQuota({
       quotas: storage('resourcequotas'),
       clock,
       admitsStatus: parts.gates.isEnabled('QuotaAdmitsClaimStatus'),
+      checksBesidePodLevel: parts.gates.isEnabled('QuotaBesidePodLevel'),
     }),
   };
 }

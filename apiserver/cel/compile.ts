@@ -39,7 +39,7 @@ export function compileExpression(
   const checked = check(text, dialect, names, { hasBindings, missing });
   if (checked instanceof ExpressionError) return checked;
   const problems = checked.problems.length > 0 ? checked.problems : literalProblems(checked);
-  if (problems.length > 0) return errorOf(problems);
+  if (problems.length > 0) return errorOf(problems, gates);
   const { run, failure } = planExpression(checked, gates);
   return failure ?? { ...checked, run };
 }
@@ -58,7 +58,7 @@ function compileStored(
   const legacy = problemCount(current) === 0 ? current : read('legacy');
   const checked = problemCount(legacy) < problemCount(current) ? legacy : current;
   if (checked instanceof ExpressionError) return checked;
-  if (checked.hasUndeclared) return errorOf(checked.problems);
+  if (checked.hasUndeclared) return errorOf(checked.problems, gates);
   return { ...checked, run: planExpression(checked, gates).run };
 }
 
@@ -76,6 +76,11 @@ function check(
   }
 }
 
-function errorOf([first, ...others]: readonly Problem[]): ExpressionError {
+function errorOf(problems: readonly Problem[], gates: FeatureGates): ExpressionError {
+  const suffix = gates.isEnabled('CelErrorsWithoutContainer') ? '' : " (in container '')";
+  const [first, ...others] = problems.map(({ message, at }) => ({
+    message: message.startsWith('undeclared reference') ? message + suffix : message,
+    at,
+  }));
   return new ExpressionError(first?.message ?? '', first?.at ?? 0, others);
 }

@@ -13,7 +13,8 @@ interface AddedLibrary {
   readonly names: string;
   /** Undefined if every version has the library. */
   readonly gate?: FeatureGate;
-  readonly gateIfNew: FeatureGate;
+  /** `never` for a library of the latest version. */
+  readonly gateIfNew: FeatureGate | 'never';
 }
 
 const ADDED_LIBRARIES: readonly AddedLibrary[] = [
@@ -38,13 +39,16 @@ const ADDED_LIBRARIES: readonly AddedLibrary[] = [
     gate: 'CelListLibrary',
     gateIfNew: 'CelListLibraryInNewExpressions',
   },
+  { names: '.includes', gate: 'CelIncludes', gateIfNew: 'CelIncludesInNewExpressions' },
+  { names: '.isMask', gate: 'CelIsMask', gateIfNew: 'never' },
 ];
 
 /** The names that a new expression, or else one that an update keeps, cannot use. */
 export function missingNames(gates: FeatureGates, isNew: boolean): readonly string[] {
   const later = ADDED_LIBRARIES.flatMap((library) => {
     const gate = isNew ? library.gateIfNew : library.gate;
-    return gate === undefined || gates.isEnabled(gate) ? [] : library.names.split(' ');
+    const isKnown = gate === undefined || (gate !== 'never' && gates.isEnabled(gate));
+    return isKnown ? [] : library.names.split(' ');
   });
   // No version has `existsOne(v, …)`, but keelson 0.4.0 stored expressions with it.
   return isNew ? [...later, '.existsOne'] : later;

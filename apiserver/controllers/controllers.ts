@@ -60,7 +60,7 @@ const CONTROLLERS = {
   'quota-usage': quotaUsage,
   'token-secrets': tokenSecrets,
   'api-services': apiServices,
-  'definition-names': definitionNames,
+  'definition-names': (context, { types }) => definitionNames(context, types.gates),
   'definition-removal': definitionRemoval,
   'cluster-role-aggregation': clusterRoleAggregation,
   'node-taints': nodeTaints,

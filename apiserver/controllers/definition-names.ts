@@ -3,7 +3,8 @@
  * server at a time, so two CRDs never get the same name, whichever servers created them.
  */
 import { readNames, withConformance, withNamesJudged } from '../crd/schema';
-import { objectAt } from '../machinery/fields';
+import type { FeatureGates } from '../features';
+import { conditionOf, objectAt } from '../machinery/fields';
 import { sameJson } from '../machinery/json';
 import type { JsonObject } from '../machinery/object';
 import { formatTime } from '../machinery/time';
@@ -11,7 +12,10 @@ import { conversionCaErrors } from '../registry';
 import { DEFINITIONS, type DefinitionSummary } from './definitions';
 import { keyOf, watchChanges, type Controller, type ControllerContext } from './framework';
 
-export function definitionNames({ client, lister, clock }: ControllerContext): Controller {
+export function definitionNames(
+  { client, lister, clock }: ControllerContext,
+  gates: FeatureGates,
+): Controller {
   const definitions = lister(DEFINITIONS);
   const holding = definitions.index('accepted name', (each) => namesOf(each, acceptedOf(each)));
   const waitingIn = definitions.index('waiting', (each) =>
@@ -37,7 +41,10 @@ export function definitionNames({ client, lister, clock }: ControllerContext): C
         .map((other) => readNames(acceptedOf(other)));
       const now = formatTime(clock.wallMs());
       const hasInvalidCaBundle = conversionCaErrors(definition).length > 0;
-      const named = withNamesJudged(definition, taken, now, { hasInvalidCaBundle });
+      const isSkipped = hasStaleConflict(definition) && !gates.isEnabled('CrdNamesJudgedAgain');
+      const named = isSkipped
+        ? definition
+        : withNamesJudged(definition, taken, now, { hasInvalidCaBundle });
       const judged = withConformance(named, definition.conformance, now);
       if (judged === definition) return;
       const { acceptedNames, conditions } = objectAt(judged, 'status');
@@ -62,4 +69,9 @@ function namesOf({ spec }: DefinitionSummary, names: JsonObject): readonly strin
 
 function isWaiting(definition: DefinitionSummary): boolean {
   return !sameJson(definition.spec['names'], acceptedOf(definition));
+}
+
+/** Whether the name that was refused has been taken out of the spec. */
+function hasStaleConflict(definition: DefinitionSummary): boolean {
+  return !isWaiting(definition) && conditionOf(definition, 'NamesAccepted')?.['status'] === 'False';
 }

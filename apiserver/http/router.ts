@@ -4,7 +4,7 @@
  */
 import { supersededWarning } from '../features';
 import type { ApiResponse } from '../machinery/api-handler';
-import { methodNotAllowed, notImplemented, resourceNotServed } from '../machinery/status';
+import { ApiError, methodNotAllowed, notImplemented, resourceNotServed } from '../machinery/status';
 import type { GroupVersionKind, GroupVersionResource } from '../machinery/object';
 import type { RegistryStore, ResourceDefinition } from '../registry';
 import { handleCreate } from './handlers/create';
@@ -116,11 +116,14 @@ export class Router {
     return this.#notFound(context.info);
   }
 
-  /** Only a built-in group gets its 404 as a Status; clients print the same message (K28). */
+  /** A built-in group has a 404 of its own (K28). */
   #notFound({ path }: RequestInfo): ApiResponse {
     const [, root, group = ''] = path.split('/');
     if (root === 'api' || (root === 'apis' && this.#groups.has(group))) throw resourceNotServed();
-    return textResponse(404, '404 page not found\n');
+    const message = '404 page not found';
+    if (!this.#parts.types.gates.isEnabled('UnknownPathsAsStatus'))
+      return textResponse(404, `${message}\n`);
+    throw new ApiError({ code: 404, reason: 'NotFound', message });
   }
 
   #podStores(): PodStores {

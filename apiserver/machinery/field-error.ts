@@ -13,8 +13,10 @@ export type FieldErrorReason =
   | 'FieldValueInvalid'
   | 'FieldValueNotSupported'
   | 'FieldValueForbidden'
+  | 'FieldValueTooFew'
   | 'FieldValueTooLong'
   | 'FieldValueTooMany'
+  | 'FieldValueTooShort'
   | 'FieldValueTypeInvalid'
   | 'InternalError';
 
@@ -98,6 +100,18 @@ export function tooManyField(field: string, actual: number, most: number): Field
   const items = most === 1 ? 'item' : 'items';
   const message = `Too many: ${String(actual)}: must have at most ${String(most)} ${items}`;
   return fieldError('FieldValueTooMany', field, message);
+}
+
+/** `spec.x: Too short: must be at least 3 characters` */
+export function tooShortField(field: string, least: number): FieldError {
+  const message = `Too short: must be at least ${least} ${least === 1 ? 'character' : 'characters'}`;
+  return fieldError('FieldValueTooShort', field, message);
+}
+
+/** `spec.x: Too few: 1: must have at least 3 items` */
+export function tooFewField(field: string, actual: number, least: number): FieldError {
+  const message = `Too few: ${actual}: must have at least ${least} ${least === 1 ? 'item' : 'items'}`;
+  return fieldError('FieldValueTooFew', field, message);
 }
 
 /** The message of a Status with these causes: one text, or `[a, b]` (K39). */

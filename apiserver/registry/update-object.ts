@@ -248,15 +248,16 @@ async function removeEmptied(
   { current, object }: FinalizersEmptied,
   options: WriteOptions,
 ): Promise<StoredObject | undefined> {
-  const { resourceVersion } = current;
-  const uid = current.object.metadata.uid;
+  let { resourceVersion } = current;
+  const seen = { uid: current.object.metadata.uid, resourceVersion };
   try {
-    await parts.storage.delete(path, { uid, resourceVersion }, () => Promise.resolve(), options);
+    const last = await parts.storage.delete(path, seen, () => Promise.resolve(), options);
+    if (parts.types.gates.isEnabled('RevisionInSuccess')) ({ resourceVersion } = last);
   } catch (error) {
     if (isApiError(error, 'Conflict')) return undefined;
     if (!isApiError(error, 'NotFound')) throw error;
   }
-  // The response shows the object as the client wrote it, at its last revision (K48).
+  // The response shows the object as the client wrote it (K48).
   const shown = withMetadata(object, { resourceVersion });
   return {
     path,

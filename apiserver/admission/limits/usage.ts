@@ -145,18 +145,17 @@ const DEMANDED = ['cpu', 'memory'].flatMap((name) => [name, `requests.${name}`, 
  * if there are none. k8s calls this requirement a historical mistake, but keeps it.
  */
 export function unsaidAmounts(limited: readonly string[], pod: KubernetesObject): string {
-  if (Object.keys(objectAt(pod, 'spec', 'resources')).length > 0) return '';
+  const saidBy = (owner: JsonObject): ReadonlySet<string> => {
+    const of = (which: string): Amounts => amountsAt(owner, 'resources', which);
+    const usage = computeUsage({ requests: of('requests'), limits: of('limits') });
+    return new Set(usage.map(([name]) => name));
+  };
+  const ofPod = saidBy(objectAt(pod, 'spec'));
   const containers = ['containers', 'initContainers'].flatMap((kind) =>
     objectsAt(pod, 'spec', kind),
   );
-  const said = new Map(
-    containers.map((container) => {
-      const of = (which: string): Amounts => amountsAt(container, 'resources', which);
-      const usage = computeUsage({ requests: of('requests'), limits: of('limits') });
-      return [textAt(container, 'name'), new Set(usage.map(([name]) => name))];
-    }),
-  );
-  return DEMANDED.filter((name) => limited.includes(name))
+  const said = new Map(containers.map((each) => [textAt(each, 'name'), saidBy(each)]));
+  return DEMANDED.filter((name) => limited.includes(name) && !ofPod.has(name))
     .sort()
     .flatMap((name) => {
       const silent = [...said].filter(([, names]) => !names.has(name)).map(([each]) => each);

@@ -11,8 +11,11 @@ export class LimitRanger implements AdmissionPlugin {
   readonly name = 'LimitRanger';
   readonly resources = ['pods', 'persistentvolumeclaims'];
   readonly #ranges: Pick<Storage, 'list'>;
+  readonly #sparesUnchanged: boolean;
 
-  constructor(limitRanges: Pick<Storage, 'list'>) {
+  /** With `sparesUnchanged`, an update may keep an amount that is out of bounds. */
+  constructor(limitRanges: Pick<Storage, 'list'>, { sparesUnchanged = false } = {}) {
+    this.#sparesUnchanged = sparesUnchanged;
     this.#ranges = limitRanges;
   }
 
@@ -29,7 +32,10 @@ export class LimitRanger implements AdmissionPlugin {
     const isPod = isNewPod(attributes) || (name === 'pods' && subresource === 'resize');
     if (object === undefined || !(isClaim || isPod)) return;
     const ranges = await findAll(this.#ranges, namespace);
-    const faults = (isClaim ? claimFaults : podFaults)(object, ranges, oldObject);
+    // Kubernetes lets everything pass once the object is being deleted.
+    if (oldObject?.metadata.deletionTimestamp !== undefined) return;
+    const spared = this.#sparesUnchanged ? oldObject : undefined;
+    const faults = (isClaim ? claimFaults : podFaults)(object, ranges, spared);
     if (faults.length > 0) throw refusal(attributes, reasonsAsOne(faults));
   }
 }

@@ -1,7 +1,9 @@
 /** Rejects an in-place resize that the pod's Node could never carry out. */
+import type { FeatureGates } from '../../features';
 import { amountsAt, amountsOfPod } from '../../machinery/amounts';
-import { textAt } from '../../machinery/fields';
-import type { KubernetesObject } from '../../machinery/object';
+import { objectAt, objectsAt, textAt } from '../../machinery/fields';
+import { sameJson } from '../../machinery/json';
+import type { JsonObject, KubernetesObject } from '../../machinery/object';
 import { forbidden, forbiddenWithCauses, quoted } from '../../machinery/status';
 import type { Storage } from '../../storage';
 import type { AdmissionPlugin } from '../plugin';
@@ -10,7 +12,10 @@ import { find } from './lookup';
 /** The message shows CPU in millicores and memory in bytes. */
 const NANOS_PER_UNIT = { cpu: 1_000_000n, memory: 1_000_000_000n };
 
-export function podResizeValidator(nodes: Pick<Storage, 'get'>): AdmissionPlugin {
+export function podResizeValidator(
+  nodes: Pick<Storage, 'get'>,
+  gates: FeatureGates,
+): AdmissionPlugin {
   return {
     name: 'PodResizeValidator',
     resources: ['pods'],
@@ -26,12 +31,20 @@ export function podResizeValidator(nodes: Pick<Storage, 'get'>): AdmissionPlugin
         const message = `pod resize is only supported on linux nodes, ${detail}`;
         throw forbiddenWithCauses(resource, name, message, [{ reason: 'UnsupportedPlatform' }]);
       }
+      const isSame = sameJson(requestsIn(pod), requestsIn(oldObject));
+      if (isSame && gates.isEnabled('ResizeFitsOnlyIfChanged')) return;
       const lacking = shortages(pod, node);
       if (lacking.length === 0) return;
       const message = `node didn't have enough allocatable resources: ${lacking.join('; ')}`;
       throw forbiddenWithCauses(resource, name, message, [{ reason: 'NodeCapacity' }]);
     },
   };
+}
+
+function requestsIn(pod: KubernetesObject | undefined): readonly JsonObject[] {
+  const spec = objectAt(pod, 'spec');
+  const owners = [spec, ...objectsAt(spec, 'initContainers'), ...objectsAt(spec, 'containers')];
+  return owners.map((each) => objectAt(each, 'resources', 'requests'));
 }
 
 function shortages(pod: KubernetesObject, node: KubernetesObject): readonly string[] {

@@ -25,12 +25,7 @@ export function mirrorPodProblem(pod: KubernetesObject): string | undefined {
   }
   const volumes = objectsAt(pod, 'spec', 'volumes');
   const projections = volumes.flatMap((volume) => objectsAt(volume, 'projected', 'sources'));
-  const secrets = [
-    ...mountedSecrets(pod).map(({ secret }) => secret),
-    ...namesIn(objectsAt(pod, 'spec', 'imagePullSecrets')),
-    ...projections.map((source) => textAt(source, 'secret', 'name')),
-    ...volumes.flatMap(driverSecrets),
-  ];
+  const secrets = [...usedSecrets(pod), ...namesIn(objectsAt(pod, 'spec', 'imagePullSecrets'))];
   if (secrets.some((name) => name !== '')) return 'a mirror pod may not reference secrets';
   return projections.some((source) => valueAt(source, 'serviceAccountToken') !== undefined)
     ? 'a mirror pod may not use ServiceAccountToken volume projections'
@@ -41,11 +36,20 @@ export function mirrorPodProblem(pod: KubernetesObject): string | undefined {
 export function unlistedSecretProblem(
   pod: KubernetesObject,
   account: KubernetesObject,
+  { checksEveryUse = false } = {},
 ): string | undefined {
   if (!TRUE.test(account.metadata.annotations?.[ENFORCE] ?? '')) return undefined;
   const name = account.metadata.name ?? '';
   const because = `is not allowed because service account ${name} does not reference that`;
   const listed = new Set(namesIn(objectsAt(account, 'secrets')));
+  const unlisted = [...new Set(usedSecrets(pod)).difference(listed)].sort();
+  if (checksEveryUse && unlisted.length > 0) {
+    const names = unlisted.map((each) => JSON.stringify(each)).join(' ');
+    return (
+      `pod references secrets [${names}] which are not allowed because service account ${name} ` +
+      'does not reference them'
+    );
+  }
   const use = mountedSecrets(pod).find(({ secret }) => !listed.has(secret));
   if (use !== undefined) return `${use.place} secret.secretName="${use.secret}" ${because} secret`;
   const pullable = new Set(namesIn(objectsAt(account, 'imagePullSecrets')));
@@ -54,6 +58,17 @@ export function unlistedSecretProblem(
     return `imagePullSecrets[${String(i)}].name="${secret}" ${because} imagePullSecret`;
   }
   return undefined;
+}
+
+/** The Secrets of all volumes and containers. */
+function usedSecrets(pod: KubernetesObject): readonly string[] {
+  const volumes = objectsAt(pod, 'spec', 'volumes');
+  const projections = volumes.flatMap((volume) => objectsAt(volume, 'projected', 'sources'));
+  return [
+    ...mountedSecrets(pod).map(({ secret }) => secret),
+    ...projections.map((source) => textAt(source, 'secret', 'name')),
+    ...volumes.flatMap(driverSecrets),
+  ].filter((name) => name !== '');
 }
 
 function mountedSecrets(pod: KubernetesObject): readonly SecretUse[] {

@@ -21,6 +21,8 @@ export interface ResourceQuotaParts {
   readonly clock: Clock;
   /** Whether a claim's status is charged even beyond the limit; by default it is rejected. */
   readonly admitsStatus?: boolean;
+  /** Whether a pod's own resources excuse its containers only from stating those. */
+  readonly checksBesidePodLevel?: boolean;
 }
 
 /** A write with its new object. */
@@ -68,7 +70,7 @@ export class ResourceQuota implements AdmissionPlugin {
 
   async #charge(quota: KubernetesObject, write: Write): Promise<void> {
     const { metadata } = quota;
-    const { quotas, clock, admitsStatus = false } = this.#parts;
+    const { quotas, clock, admitsStatus = false, checksBesidePodLevel = false } = this.#parts;
     const isLimited = !admitsStatus || write.subresource !== 'status';
     const asked = askedBy(write, quota, clock.wallMs());
     try {
@@ -76,7 +78,9 @@ export class ResourceQuota implements AdmissionPlugin {
         `${write.namespace}/${metadata.name ?? ''}`,
         { uid: metadata.uid, resourceVersion: undefined },
         (current) => {
-          const charged = current && chargedQuota(current.object, asked, write, isLimited);
+          const charged =
+            current &&
+            chargedQuota(current.object, asked, write, { isLimited, checksBesidePodLevel });
           if (charged === undefined) return Promise.reject(new NothingToCharge());
           return Promise.resolve({ object: charged });
         },
@@ -112,12 +116,16 @@ function chargedQuota(
   quota: KubernetesObject,
   asked: Amounts,
   write: Write,
-  isLimited: boolean,
+  {
+    isLimited,
+    checksBesidePodLevel,
+  }: { readonly isLimited: boolean; readonly checksBesidePodLevel: boolean },
 ): KubernetesObject | undefined {
   const name = quota.metadata.name ?? '';
   const limited = amountsAt(quota, 'status', 'hard');
   const resource = groupResourceName(write.resource);
-  if (resource === 'pods' && isEvaluated(write)) {
+  const hasPodLevel = Object.keys(objectAt(write.object, 'spec', 'resources')).length > 0;
+  if (resource === 'pods' && isEvaluated(write) && (checksBesidePodLevel || !hasPodLevel)) {
     const unsaid = unsaidAmounts([...limited.keys()], write.object);
     if (unsaid !== '') throw refusal(write, `failed quota: ${name}: must specify ${unsaid}`);
   }

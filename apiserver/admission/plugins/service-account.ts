@@ -19,6 +19,8 @@ export interface ServiceAccountParts {
   readonly accounts: Pick<Storage, 'get' | 'watch'>;
   readonly clock: Clock;
   readonly random: Random;
+  /** Whether an account's list also covers the Secrets of projections and of storage drivers. */
+  readonly checksEveryUse?: boolean;
 }
 
 const DEFAULT_NAME = 'default';
@@ -43,7 +45,7 @@ export class ServiceAccount implements AdmissionPlugin {
       return pod;
     }
     const account = await this.#accountOf(attributes);
-    rejectFor(attributes, unlistedSecretProblem(pod, account));
+    rejectFor(attributes, unlistedSecretProblem(pod, account, this.#parts));
     const secrets = listAt(account, 'imagePullSecrets');
     const hasOwn = listAt(pod, 'spec', 'imagePullSecrets').length > 0;
     const completed = withSpec(pod, {
@@ -61,7 +63,10 @@ export class ServiceAccount implements AdmissionPlugin {
     if (attributes.subresource !== 'ephemeralcontainers') return;
     const ephemeralContainers = listAt(attributes.object, 'spec', 'ephemeralContainers');
     const added = { metadata: {}, spec: { ephemeralContainers } };
-    rejectFor(attributes, unlistedSecretProblem(added, await this.#accountOf(attributes)));
+    rejectFor(
+      attributes,
+      unlistedSecretProblem(added, await this.#accountOf(attributes), this.#parts),
+    );
   }
 
   async #accountOf(attributes: AdmissionAttributes): Promise<KubernetesObject> {

@@ -111,8 +111,9 @@ export const COMPONENT_ROLES: readonly KubernetesObject[] = [
   clusterRole('system:node-proxier', [
     rule('list watch', '', 'endpoints services'),
     rule(READ, '', 'nodes'),
-    EVENTS,
+    onlyWith('ProxierEventsAfterCidrs', EVENTS, false),
     onlyWith('MultiCIDRServiceAllocator', rule('list watch', 'networking.k8s.io', 'servicecidrs')),
+    onlyWith('ProxierEventsAfterCidrs', EVENTS),
     rule('list watch', 'discovery.k8s.io', 'endpointslices'),
   ]),
   clusterRole('system:node-problem-detector', [

@@ -60,7 +60,9 @@ async function answer(
     ...(reason === '' ? {} : { reason }),
     ...(evaluationError === '' ? {} : { evaluationError }),
   };
-  return { ...object, status };
+  // The options ask for conditional decisions, whose gate is off.
+  const spec = withoutFields(objectAt(object, 'spec'), 'authorizationOptions');
+  return { ...object, spec, status };
 }
 
 function attributesOf(spec: JsonObject, user: UserInfo): AuthorizationAttributes {

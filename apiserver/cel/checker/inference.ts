@@ -21,7 +21,7 @@ export class Inference extends Unifier {
 
   undeclared(name: string, node: Node): Type {
     this.hasUndeclared = true;
-    return this.report(`undeclared reference to '${name}' (in container '')`, node);
+    return this.report(`undeclared reference to '${name}'`, node);
   }
 
   mismatch(wanted: Type, given: Type, node: Node): void {

@@ -2,6 +2,7 @@
  * The estimated costs of functions by argument size (k8s: apiserver/pkg/cel/library/cost.go, and
  * cel-go's own). A function that is not in the table costs 1.
  */
+import type { FeatureGates } from '../../features';
 import type { Type } from '../cel-type';
 import { declaredSize, itemPlace, literalCount, literalNumber, sizeOf, type Part } from './part';
 import {
@@ -32,9 +33,10 @@ export function callCost(
   name: string,
   parameters: readonly Type[],
   parts: readonly Part[],
+  gates: FeatureGates,
 ): CallCost {
   const [first, second, third] = parts;
-  const cost = costs[name];
+  const cost = costs[name] ?? (gates.isEnabled('CelUrlPartSizes') ? urlPartCosts[name] : undefined);
   if (first === undefined || cost === undefined) return { cost: 1 };
   return cost({ first, second: second ?? first, third, parameters });
 }
@@ -160,6 +162,21 @@ function crossed(factor: number): Cost {
   });
 }
 
+const urlPart: Cost = ({ first }) => ({ cost: 1, size: sizeOf(first) });
+
+const urlPartCosts: Readonly<Record<string, Cost>> = {
+  '.getScheme': urlPart,
+  '.getHost': urlPart,
+  '.getHostname': urlPart,
+  '.getPort': urlPart,
+  '.getQuery': urlPart,
+  // An escaped byte takes three characters.
+  '.getEscapedPath': ({ first }) => ({
+    cost: 1,
+    size: productOf(sizeOf(first), { min: 1, max: 3 }),
+  }),
+};
+
 const parsed = reading();
 const changed = reading(textFactor, true);
 
@@ -206,6 +223,8 @@ const costs: Readonly<Record<string, Cost>> = {
   '.min': visited,
   '.indexOf': visited,
   '.lastIndexOf': visited,
+  '.includes': (call) =>
+    call.first.type.name === 'list' ? visited(call) : { cost: sizeOf(call.first).max },
   '.sort': sorted,
   '.distinct': ({ first }) => listOf(productOf(sizeOf(first), sizeOf(first)), 2),
   '.reverse': ({ first }) => listOf(sizeOf(first)),

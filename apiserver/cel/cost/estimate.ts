@@ -23,10 +23,7 @@ export function estimateCost(
   self: Type,
   gates: FeatureGates,
 ): number {
-  return new Estimator(expression, self, gates.isEnabled('CelSizeTracking')).part(
-    expression.node,
-    new Map(),
-  ).cost;
+  return new Estimator(expression, self, gates).part(expression.node, new Map()).cost;
 }
 
 /** What a loop costs besides its range: once, and for each item besides the macro's own parts. */
@@ -45,11 +42,13 @@ const loops: Readonly<Record<string, { readonly once: number; readonly each: num
 class Estimator {
   readonly #expression: CheckedExpression;
   readonly #self: Type;
+  readonly #gates: FeatureGates;
   /** Whether sizes follow computed values. If false, only the schema and functions give sizes. */
   readonly #tracksSizes: boolean;
 
-  constructor(expression: CheckedExpression, self: Type, tracksSizes: boolean) {
-    this.#tracksSizes = tracksSizes;
+  constructor(expression: CheckedExpression, self: Type, gates: FeatureGates) {
+    this.#gates = gates;
+    this.#tracksSizes = gates.isEnabled('CelSizeTracking');
     this.#expression = expression;
     this.#self = self;
   }
@@ -172,7 +171,7 @@ class Estimator {
     const isEquality = name === '_==_' || name === '_!=_';
     const overloads = isEquality ? [] : (this.#expression.overloads.get(node) ?? []);
     const calls = (overloads.length === 0 ? [{ parameters: types }] : overloads).map(
-      ({ parameters }) => callCost(name, parameters, parts),
+      ({ parameters }) => callCost(name, parameters, parts, this.#gates),
     );
     const sizes = calls.flatMap(({ size }) => size ?? []);
     const size = sizes.length === 0 ? undefined : sizes.reduce(eitherOf);
@@ -217,7 +216,7 @@ class Estimator {
     const size = sizeOf(range);
     const cost = range.cost + once + times(size.max, each + result.cost + test);
     if (name === 'sortBy') {
-      const sorting = callCost('.sort', [typeNamed('list', result.type)], [range]);
+      const sorting = callCost('.sort', [typeNamed('list', result.type)], [range], this.#gates);
       return this.#made(node, cost + LIST_COST + 2 + sorting.cost, sorting.size);
     }
     // Even a bool is then as large as the range.

@@ -146,6 +146,8 @@ export const addressFunctions: Library = {
     hasNetwork(network, networkFrom(text)),
   'cidr.containsCIDR(cidr): bool': hasNetwork,
   'cidr.ip(): ip': ({ address }: Network) => address,
+  'cidr.isMask(): bool': (network: Network) =>
+    masked(network).address.bits === network.address.bits,
   'cidr.masked(): cidr': masked,
   'cidr.prefixLength(): int': ({ length }: Network) => BigInt(length),
 };

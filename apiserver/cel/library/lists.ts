@@ -136,6 +136,10 @@ export const listFunctions: Library = {
   'list<duration>.sum(): duration': sum<Duration>(durationOf(0n), (a, b) =>
     durationOf(a.nanos + b.nanos),
   ),
+  'dyn.includes(dyn): bool': {
+    metered: (spend) => (values: CelValue, wanted: CelValue) =>
+      (isList(values) ? values : [values]).some((each) => equals(each, wanted, spend) === true),
+  },
   'list<A>.indexOf(A): int': {
     metered: (spend) => (list: CelList, item: CelValue) =>
       BigInt(list.findIndex((each) => equals(each, item, spend) === true)),

@@ -94,7 +94,7 @@ function each(names: string, cost: RunCost): readonly (readonly [string, RunCost
 
 /** Costs by function name, whichever overload is called. */
 const BY_NAME: ReadonlyMap<string, RunCost> = new Map([
-  ...each('.isSorted .sum .max .min .indexOf .lastIndexOf', traversed),
+  ...each('.isSorted .sum .max .min .indexOf .lastIndexOf .includes', traversed),
   ...each('url .lowerAscii .upperAscii .substring .trim jsonpatch.escapeKey', read),
   ...each('ip cidr isIP isCIDR quantity isQuantity semver isSemver', read),
   ...each('.replace .split ip.isCanonical', readTwice),

@@ -34,6 +34,7 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
   const { schema, hasStatus, scale } = version;
   const compiler = new RuleCompiler(gates);
   const ignoredFormats = laterFormats(gates);
+  const hasMinimumReasons = gates.isEnabled('CrdMinimumReasons');
   const ratchetsStatus = gates.isEnabled('CrdStatusRatcheting');
   return strategyOf({
     allowUnconditionalUpdate: false,
@@ -51,7 +52,7 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
     },
     validate: (object, old) =>
       withRules(compiler, schema, { object, old }, [
-        ...validateValue(schema, object, { old, ignoredFormats }),
+        ...validateValue(schema, object, { old, ignoredFormats, hasMinimumReasons }),
         ...replicasErrors(object, scale?.specReplicasPath),
         ...statusScaleErrors(object, scale),
         ...newEmbeddedErrors(schema, object, old),
@@ -64,6 +65,7 @@ export function customStrategy(version: DefinitionVersion, gates: FeatureGates):
         ...statusErrors(version, object['status'], {
           old: ratchetsStatus ? old['status'] : undefined,
           ignoredFormats,
+          hasMinimumReasons,
         }),
         ...statusScaleErrors(object, scale),
         ...embeddedResourceErrors(schema, { status: object['status'] }, '', metadataTypeErrors),

@@ -77,6 +77,8 @@ for (const kubernetesVersion of KUBERNETES_VERSIONS) {
         if (since('1.34')) t.match(await tryOut(CLASSES, classOf(expression)), wanted, expression);
       }
       t.match(await tryOut(POLICIES, policyOf('[1].existsOne(v, v == 1)')), /undeclared reference/);
+      const unknown = await tryOut(POLICIES, policyOf('other'));
+      t.equal(unknown.includes('in container'), !since('1.38'));
       const surrogate = await tryOut(POLICIES, policyOf("'\\ud800' != ''"));
       t.match(surrogate, since('1.33') ? /Syntax error/ : /^$/);
     });
@@ -127,6 +129,8 @@ async function checkCustomResources(
   test.match(await tryOut({ small: 2 ** 31 }), since('1.36') ? /int32/ : /^$/);
   test.match(await tryOut({ text: '' }), since('1.34') ? /^$/ : /index out of range: -1/);
   test.match(await tryOut({ text: 'a' }), since('1.35') ? /value: "a"/ : /value: "string"/);
+  test.match(await tryOut({ few: [] }), since('1.38') ? /Too few: 0/ : /should have at least 1/);
+  test.match(await tryOut({ short: 'a' }), since('1.38') ? /Too short/ : /at least 2 chars/);
   test.match(await tryOut({ ratio: 2 }), since('1.33') ? /^$/ : /failed rule/);
   test.match(await tryOut({ pair: { n: null } }), since('1.34') ? /^$/ : /failed rule/);
 

@@ -59,4 +59,12 @@ export const CLUSTER_CHANGES = {
   ServiceAccountsWithoutSecretsColumn: '1.35',
   /** The quota scope `VolumeAttributesClass`. */
   VolumeAttributesClassScope: '1.33',
+  /** Clearing a Node's pod CIDRs is invalid, and not forbidden. */
+  ClearedPodCidrsInvalid: '1.38',
+  /** Errors name `attachRequired` as it is spelled, and a capacity's class as required. */
+  CorrectedStorageCauses: '1.38',
+  /** ClusterTrustBundles and PodCertificateRequests have a `metadata.generation`. */
+  CertificateGenerations: '1.38',
+  /** The error for a changed `roleRef` is that of other immutable fields. */
+  RoleRefImmutable: '1.37',
 } as const satisfies ChangeTable;

@@ -26,4 +26,6 @@ export const CONTROLLER_CHANGES = {
   RevisionOmitsNullTimestamp: '1.34',
   /** The scheduler's message does not name the taint that a Pod does not tolerate. */
   SchedulerHidesTaints: '1.34',
+  /** A StatefulSet's `maxUnavailable` counts only the Pods from its partition on. */
+  BudgetAbovePartition: '1.38',
 } as const satisfies ChangeTable;

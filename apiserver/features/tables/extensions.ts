@@ -62,4 +62,16 @@ export const EXTENSION_CHANGES = {
   CrdSetWarnings: '1.37',
   /** A write through /status of a custom resource owns none of the metadata that it sends. */
   CustomStatusOwnsNoMetadata: '1.36',
+  /** `minLength`, `minItems` and `minProperties` fail as too short or too few. */
+  CrdMinimumReasons: '1.38',
+  /** A CRD's names are accepted once the conflicting one is removed from its spec. */
+  CrdNamesJudgedAgain: '1.38',
+  /** `includes`, which treats a single value as a list of one. */
+  CelIncludes: '1.37',
+  CelIncludesInNewExpressions: '1.38',
+  CelIsMask: '1.38',
+  /** The estimated size of a part of a URL follows that of the URL. */
+  CelUrlPartSizes: '1.38',
+  /** The error for an undeclared name does not end in `(in container '')`. */
+  CelErrorsWithoutContainer: '1.38',
 } as const satisfies ChangeTable;

@@ -136,7 +136,8 @@ const DEFAULTS: Readonly<Record<KubernetesVersion, Record<'fixedOn' | 'fixedOff'
       DRAPreemption DynamicContainers DynamicNodeLocalEphemeralVolumes InPlaceNodeResourceResize
       KubeAPIServerWorkloadsTrust KubeServingCertificatesSigner LeaderElectionRecovery
       ManagedFieldsOptOut ManagedFieldsOptOutClient NodeMemoryReservationPolicy PerPodPIDLimit
-      PodCertificateMLDSA RequestCostAggregation ServiceAccountTokenMLDSA WorkloadControlledSwap`,
+      PodCertificateMLDSA RequestCostAggregation SecurityProfileOCI ServiceAccountTokenMLDSA
+      WorkloadControlledSwap`,
   },
 };
 

@@ -31,4 +31,18 @@ export const SERVER_CHANGES = {
   SingleMonitoringRule: '1.36',
   /** `/version` has the emulated and the minimum compatible version. */
   VersionCompatibilityFields: '1.33',
+  /** The order of two rules of `system:node-proxier`. */
+  ProxierEventsAfterCidrs: '1.38',
+  /** The response to a deletion, binding or eviction has the `resourceVersion` of its write. */
+  RevisionInSuccess: '1.38',
+  /** The 404 for an unknown path is a Status, and not plain text. */
+  UnknownPathsAsStatus: '1.38',
+  /** A LimitRange applies only to the amounts that an update or a resize changes. */
+  LimitsSpareUnchanged: '1.38',
+  /** A Pod with some amounts of its own must still state the others that a quota limits. */
+  QuotaBesidePodLevel: '1.38',
+  /** A resize must fit its Node only if it changes a request. */
+  ResizeFitsOnlyIfChanged: '1.38',
+  /** `enforce-mountable-secrets` covers the Secrets of projections and of storage drivers too. */
+  EverySecretMountable: '1.38',
 } as const satisfies ChangeTable;

@@ -70,7 +70,6 @@ export const WORKLOAD_GATES = {
   RelaxedDNSSearchValidation: { '1.32': 'off', '1.33': 'on', '1.34': 'locked' },
   ResourceHealthStatus: { '1.32': 'off', '1.36': 'on' },
   RestartAllContainersOnContainerExits: { '1.35': 'off', '1.36': 'on' },
-  SecurityProfileOCI: { '1.38': 'fixedOff' },
   SELinuxChangePolicy: { '1.32': 'off', '1.33': 'on', '1.36': 'locked' },
   SELinuxMount: { '1.32': 'off', '1.37': 'on' },
   StatefulSetRecreateStrategy: { '1.37': 'fixedOff', '1.38': 'on' },
@@ -85,19 +84,29 @@ export const WORKLOAD_GATES = {
 export const WORKLOAD_CHANGES = {
   /** A new Pod's AppArmor fields are not copied to annotations. */
   AppArmorFieldsOnly: '1.34',
+  /** The labels and annotations of a Binding are validated as those of its Pod. */
+  BindingMetadataValidation: '1.38',
+  /** The target of a Binding must have a valid name. */
+  BindingNameValidation: '1.37',
   /** An invalid `resourceClaimName` in a Pod's status is reported there, and not at `name`. */
   ClaimStatusNamePath: '1.36',
   /** Without ContainerRestartRules, a container's restart policy is dropped and not rejected. */
   ContainerRestartPolicyDropped: '1.34',
   /** An invalid user in a container's status is reported under `user`. */
   ContainerUserPath: '1.33',
+  /** An update of a ReplicationController warns about its new template, not its old one. */
+  ControllerWarnsOfNewTemplate: '1.38',
   /** The conditions in a CronJob's pod failure policy default to `True`. */
   CronJobConditionDefault: '1.34',
   /** Errors of resource.k8s.io have the paths and reasons of declarative validation. */
   DRADeclarativeValidation: '1.35',
   DRADriverCaseWarning: '1.35',
+  /** A warning for a DeviceTaintRule whose empty selector matches every device. */
+  DRAEmptySelectorWarning: '1.38',
   /** An invalid name of an attribute, capacity or counter is reported at its map. */
   DRAKeyErrorsAtMap: '1.36',
+  /** A default outside a capacity's range is reported at `default`, and a step is positive. */
+  DRAPolicyErrorsAtDefault: '1.37',
   /** The field selector `spec.pool.name` of ResourceSlices. */
   DRAPoolSelector: '1.37',
   /** Gates that are off drop a claim's tolerations and `distinctAttribute`, and keep its time. */
@@ -106,6 +115,8 @@ export const WORKLOAD_CHANGES = {
   DRASeparateCounterSlices: '1.35',
   /** The status of a ResourceClaim owns no metadata in `managedFields`. */
   DRAStatusOwnsNoMetadata: '1.35',
+  /** Slashes in names, amounts, versions and the selector of a device are checked. */
+  DRAStricterValues: '1.38',
   /** A device may have 16 taints, and they may have the effect `None`. */
   DRATaintEffectNone: '1.35',
   /** An empty name of a CSI or DRA driver is not also reported as malformed. */
@@ -114,6 +125,10 @@ export const WORKLOAD_CHANGES = {
   EmptyJobWithoutStartTime: '1.33',
   /** A write through `/ephemeralcontainers` is recorded in `managedFields`. */
   EphemeralContainerOwners: '1.33',
+  /** A resize needs no sign in the Pod's status that its kubelet supports it. */
+  EveryNodeResizes: '1.38',
+  /** The error for a changed Pod names what may change while it has scheduling gates. */
+  GatedFieldsNamedMutable: '1.38',
   /** A PUT with the uid of a deleted object is 404, and not 409. */
   MissingObjectBeforeUid: '1.34',
   /** A claim's status may take a quota beyond its limit. */
@@ -154,6 +169,8 @@ export const WORKLOAD_CHANGES = {
   RepeatedPodIPOnlyInvalid: '1.33',
   /** An extended resource of a container may map to several requests. */
   SeveralRequestsPerResource: '1.35',
+  /** A change of a StatefulSet's immutable field is reported at that field. */
+  StatefulSetFieldCauses: '1.37',
   StatefulSetServiceNameValidation: '1.33',
   /** The pod spec and the claim templates of a StatefulSet are validated. */
   StatefulSetTemplateValidation: '1.34',
@@ -164,4 +181,6 @@ export const WORKLOAD_CHANGES = {
   UnsignedContainerUid: '1.37',
   /** A Pod with `hostUsers: false` cannot have `volumeDevices`. */
   UserNamespacesWithoutDevices: '1.34',
+  /** The annotations that name a Workload come as a pair, and cannot change. */
+  WorkloadAnnotationRules: '1.38',
 } as const satisfies ChangeTable;

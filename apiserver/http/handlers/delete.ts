@@ -8,6 +8,7 @@ import { ALL_FORMS, type Representation } from '../encoding/negotiate';
 import type { ResourceRequestContext } from '../request-context';
 import { representationFor, successResponse } from '../encoding/respond';
 import type { HandlerParts, ServedResource } from '../served-resource';
+import { revisionShown } from './revision-shown';
 import { showObject } from './show';
 import { writeContext } from './write-context';
 
@@ -38,7 +39,7 @@ export async function handleDelete(
     context.warnings.add(
       'the stored value was undecodable, so finalizers and admission were skipped, and any objects in it or of it stay',
     );
-    return removalResponse(context, representation, definition, undefined);
+    return removalResponse(context, representation, definition, {});
   }
   const { kind, stored } = result;
   if (kind === 'marked' || definition.strategy.returnsDeletedObject) {
@@ -46,7 +47,11 @@ export async function handleDelete(
     const status = kind === 'marked' && isAsked ? 202 : 200;
     return showObject(context, representation, { status, served: stored, resource, parts });
   }
-  return removalResponse(context, representation, definition, stored.object.metadata.uid);
+  const { uid } = stored.object.metadata;
+  return removalResponse(context, representation, definition, {
+    uid,
+    ...revisionShown(parts, stored),
+  });
 }
 
 /**
@@ -76,13 +81,13 @@ function removalResponse(
   context: ResourceRequestContext,
   representation: Representation,
   { group, resource: plural }: ResourceDefinition,
-  uid: string | undefined,
+  { uid, ...metadata }: { readonly uid?: string | undefined; readonly resourceVersion?: string },
 ): ApiResponse {
   const { name } = context.info;
   const document: Status = {
     kind: 'Status',
     apiVersion: 'v1',
-    metadata: {},
+    metadata,
     status: 'Success',
     details: {
       name,

@@ -16,6 +16,7 @@ import {
   evictPod,
   type RegistryStore,
 } from '../../registry';
+import type { StoredObject } from '../../storage';
 import { readWrite } from '../encoding/body';
 import { deleteOptionsOf } from '../encoding/delete-options';
 import { WITHOUT_TABLE } from '../encoding/negotiate';
@@ -24,6 +25,7 @@ import { representationFor, successResponse } from '../encoding/respond';
 import type { HandlerParts } from '../served-resource';
 import type { WriteOptions } from '../encoding/write-options';
 import { admitPosted, type Mutated } from './admit-posted';
+import { revisionShown } from './revision-shown';
 import { withNamespace, writeContext } from './write-context';
 
 /** The stores of pods and PodDisruptionBudgets. */
@@ -71,8 +73,8 @@ async function handleEviction(
   const isDryRun = options.isDryRun || wanted.isDryRun;
   const now = formatTime(parts.clock.wallMs());
   const { name } = context.info;
-  await evictPod({ ...stores, now }, name, wanted, writeContext(context, { ...options, isDryRun }));
-  return succeeded(context);
+  const write = writeContext(context, { ...options, isDryRun });
+  return succeeded(context, parts, await evictPod({ ...stores, now }, name, wanted, write));
 }
 
 async function handleBinding(
@@ -85,10 +87,10 @@ async function handleBinding(
     validate,
     options,
   } = await readAction(context, { kind: BINDING, pods }, parts);
-  checkBinding(body);
+  checkBinding(body, parts.types.gates);
   await validate(body);
   const { name = '' } = body.metadata;
-  await pods.update(
+  const { stored } = await pods.update(
     name,
     {
       target: 'binding',
@@ -103,7 +105,7 @@ async function handleBinding(
     },
     writeContext(context, options),
   );
-  return succeeded(context);
+  return succeeded(context, parts, stored);
 }
 
 /** Reads the posted object and runs mutating admission on it. */
@@ -126,12 +128,16 @@ async function readAction(
   return { ...mutated, options };
 }
 
-function succeeded(context: ResourceRequestContext): ApiResponse {
+function succeeded(
+  context: ResourceRequestContext,
+  parts: HandlerParts,
+  pod: StoredObject,
+): ApiResponse {
   const representation = representationFor(context, WITHOUT_TABLE);
   const document = {
     kind: 'Status',
     apiVersion: 'v1',
-    metadata: {},
+    metadata: revisionShown(parts, pod),
     status: 'Success',
     code: 201,
   } as const;

@@ -4,21 +4,31 @@ import { fieldErrorsText, requiredField, unsupportedField } from '../../machiner
 import { objectAt, withoutFields } from '../../machinery/fields';
 import { isJsonArray, isJsonObject } from '../../machinery/json';
 import type { JsonObject, KubernetesObject } from '../../machinery/object';
-import { ApiError, conflict } from '../../machinery/status';
+import { ApiError, conflict, invalid } from '../../machinery/status';
 import { withMetadata } from '../object-meta';
 import { checkUid, failedPrecondition, storageConflict } from '../preconditions';
 import type { ResourceDefinition } from '../resource';
+import { dnsSubdomain } from '../resources/validation/formats';
+import { annotationChangeErrors } from '../resources/workloads/pod/annotations';
+import { templateMetadata } from '../resources/workloads/template-metadata';
 import { withStatusCondition } from './conditions';
 
-/** Rejects a Binding whose target is not a named node, with Kubernetes' bare 500. */
-export function checkBinding(binding: KubernetesObject): void {
+/** Rejects a Binding without a named node, or with bad metadata, with Kubernetes' bare 500. */
+export function checkBinding(binding: KubernetesObject, gates: FeatureGates): void {
   const target = isJsonObject(binding['target']) ? binding['target'] : {};
   const { kind = '', name = '' } = target;
+  const isNode = kind === '' || kind === 'Node';
+  const checksName = isNode && name !== '' && gates.isEnabled('BindingNameValidation');
   const errors = [
-    ...(kind === '' || kind === 'Node'
-      ? []
-      : [unsupportedField('target.kind', kind, ['Node', '<empty>'])]),
+    ...(isNode ? [] : [unsupportedField('target.kind', kind, ['Node', '<empty>'])]),
     ...(name === '' ? [requiredField('target.name', '')] : []),
+    ...(checksName ? dnsSubdomain(name, 'target.name') : []),
+    ...(gates.isEnabled('BindingMetadataValidation')
+      ? templateMetadata(
+          { labels: binding.metadata.labels, annotations: binding.metadata.annotations },
+          'metadata',
+        )
+      : []),
   ];
   if (errors.length === 0) return;
   throw new ApiError({ code: 500, reason: '', message: fieldErrorsText(errors) });
@@ -65,6 +75,10 @@ export function bound(
       ...(gates.isEnabled('PodTopologyLabelsAdmission') && binding.metadata.labels),
     },
   };
+  if (gates.isEnabled('BindingMetadataValidation')) {
+    const errors = annotationChangeErrors(withMetadata(pod, metadata), pod);
+    if (errors.length > 0) throw invalid({ group: '', kind: 'Binding' }, '', errors);
+  }
   const cleared = gates.isEnabled('ClearingNominatedNodeNameAfterBinding')
     ? ['nominatedNodeName']
     : [];

@@ -30,13 +30,13 @@ export interface EvictionParts {
   readonly now: string;
 }
 
-/** Deletes a pod if its disruption budget allows that. */
+/** Deletes a pod if its disruption budget allows that, and returns its last or marked state. */
 export async function evictPod(
   parts: EvictionParts,
   name: string,
   request: DeletionRequest,
   context: WriteContext,
-): Promise<void> {
+): Promise<StoredObject> {
   const at = { namespace: context.namespace, name };
   const pod = await parts.pods.get(at, { kind: 'consistent' }, context.signal);
   const plain = { ...context, subresource: '' };
@@ -44,12 +44,10 @@ export async function evictPod(
   if (pod.object.metadata.deletionTimestamp !== undefined) {
     const { uid = pod.object.metadata.uid } = request.preconditions;
     const preconditions = { ...request.preconditions, uid };
-    await markAndDelete(parts, name, { ...request, preconditions }, plain);
-    return;
+    return markAndDelete(parts, name, { ...request, preconditions }, plain);
   }
   if (isIdle(pod.object)) {
-    await deleteAsSeen(parts, pod, request, plain);
-    return;
+    return deleteAsSeen(parts, pod, request, plain);
   }
   const budgets = await budgetsOf(parts, pod.object, plain);
   const [budget] = budgets;
@@ -59,14 +57,10 @@ export async function evictPod(
       'support.';
     throw new ApiError({ code: 500, reason: '', message });
   }
-  if (budget === undefined) {
-    await markAndDelete(parts, name, request, plain);
-  } else if (isFreeToEvict(pod.object, budget)) {
-    await deleteAsSeen(parts, pod, request, plain);
-  } else {
-    await spend(parts, budget, name, plain);
-    await markAndDelete(parts, name, request, plain);
-  }
+  if (budget === undefined) return markAndDelete(parts, name, request, plain);
+  if (isFreeToEvict(pod.object, budget)) return deleteAsSeen(parts, pod, request, plain);
+  await spend(parts, budget, name, plain);
+  return markAndDelete(parts, name, request, plain);
 }
 
 /** Whether the pod is not running. */
@@ -83,7 +77,7 @@ async function deleteAsSeen(
   { object, resourceVersion }: StoredObject,
   request: DeletionRequest,
   context: WriteContext,
-): Promise<void> {
+): Promise<StoredObject> {
   const { preconditions } = request;
   const asSeen = {
     ...request,
@@ -93,7 +87,7 @@ async function deleteAsSeen(
     },
   };
   try {
-    await markAndDelete(parts, object.metadata.name ?? '', asSeen, context);
+    return await markAndDelete(parts, object.metadata.name ?? '', asSeen, context);
   } catch (error) {
     const isOtherPod = (preconditions.uid ?? object.metadata.uid) !== object.metadata.uid;
     const isClientConflict = isOtherPod || preconditions.resourceVersion !== undefined;
@@ -115,7 +109,7 @@ async function markAndDelete(
   name: string,
   request: DeletionRequest,
   context: WriteContext,
-): Promise<void> {
+): Promise<StoredObject> {
   let { preconditions } = request;
   if (!context.isDryRun) {
     const apply = (pod: KubernetesObject = { metadata: {} }): Promise<Proposal> => {
@@ -132,7 +126,7 @@ async function markAndDelete(
       preconditions = { ...preconditions, resourceVersion: stored.resourceVersion };
     }
   }
-  await pods.delete(name, { ...request, preconditions }, context);
+  return (await pods.delete(name, { ...request, preconditions }, context)).stored;
 }
 
 function checkPreconditions(

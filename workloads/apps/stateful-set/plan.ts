@@ -4,6 +4,7 @@
  * Each ordinal is visited first, then surplus Pods go, then outdated ones are replaced from the
  * highest ordinal down. OrderedReady takes one step at a time and waits for the Pods before it.
  * Parallel scales at once, but still updates only one Pod, or `maxUnavailable`, at a time.
+ * The strategy Recreate first deletes all outdated Pods, and waits until they are gone.
  */
 import {
   isPodReady,
@@ -14,6 +15,7 @@ import {
   type StatefulSetStatus,
 } from '../../../apiserver/controllers';
 import type { FeatureGates } from '../../../apiserver/features';
+import { formatTime } from '../../../apiserver/machinery/time';
 import { isAvailable, podCountOf } from '../availability';
 import { REVISION_LABEL, type History } from '../history';
 import { BURST_PODS_MAX } from '../pacing';
@@ -41,6 +43,20 @@ export interface Plan {
   readonly surplus: readonly Pod[];
   readonly deletions: readonly Pod[];
 }
+
+const RECREATION = {
+  deleting: { status: 'True', reason: 'RecreateInProgress', message: 'Deleting old revision pods' },
+  creating: {
+    status: 'True',
+    reason: 'RecreateInProgress',
+    message: 'Waiting for new-revision pods to be created',
+  },
+  complete: {
+    status: 'False',
+    reason: 'RecreateCompleted',
+    message: 'All pods recreated successfully',
+  },
+} as const;
 
 function revisionOf(pod: Pod): string | undefined {
   return pod.metadata.labels?.[REVISION_LABEL];
@@ -80,6 +96,10 @@ export function planPods(observed: Observation): Plan {
   const { set, pods } = observed;
   const { start, end } = ordinalsOf(set);
   const isOrdered = set.spec.podManagementPolicy !== 'Parallel';
+  const leaving = toRecreate(observed);
+  if (leaving.length > 0) {
+    return { visits: [], surplus: [], deletions: leaving.filter(isLive).slice(0, BURST_PODS_MAX) };
+  }
   const visits: Visit[] = [];
   for (let ordinal = start, writes = 0; ordinal < end; ordinal++) {
     const visit = visitOf(ordinal, observed, isOrdered);
@@ -96,6 +116,12 @@ export function planPods(observed: Observation): Plan {
     ? nextInOrder(observed, surplus)
     : [...surplus, ...outdated(observed).filter((pod) => !isPodTerminal(pod))];
   return { visits, surplus, deletions: deletions.filter(isLive).slice(0, BURST_PODS_MAX) };
+}
+
+/** The Pods that must be gone before the strategy Recreate creates any. */
+function toRecreate({ set, pods, history }: Observation): readonly Pod[] {
+  if (set.spec.updateStrategy?.type !== 'Recreate') return [];
+  return [...pods.values()].filter((pod) => revisionOf(pod) !== history.latest.metadata.name);
 }
 
 function visitOf(ordinal: number, observed: Observation, isOrdered: boolean): Visit {
@@ -115,7 +141,7 @@ function nextInOrder(observed: Observation, [highest, ...lower]: readonly Pod[])
 /** The Pod that a rolling update replaces next, if those above it are healthy. */
 function outdated(observed: Observation): Pod[] {
   const { type, rollingUpdate } = observed.set.spec.updateStrategy ?? {};
-  if (type === 'OnDelete') return [];
+  if (type === 'OnDelete' || type === 'Recreate') return [];
   if (observed.gates.isEnabled('MaxUnavailableStatefulSet')) return outdatedInBudget(observed);
   const { start, end } = ordinalsOf(observed.set);
   for (let ordinal = end - 1; ordinal >= start + (rollingUpdate?.partition ?? 0); ordinal--) {
@@ -138,8 +164,9 @@ function outdatedInBudget(observed: Observation): Pod[] {
       .sort(([a], [b]) => b - a)
       .map(([, pod]) => pod);
   const isUp = (pod: Pod): boolean => isHealthy(pod, observed);
-  const allowed = Math.max(1, podCountOf(maxUnavailable, end - start, Math.floor));
-  const unavailable = end - start - from(start).filter(isUp).length;
+  const first = start + (observed.gates.isEnabled('BudgetAbovePartition') ? partition : 0);
+  const allowed = Math.max(1, podCountOf(maxUnavailable, end - first, Math.floor));
+  const unavailable = end - first - from(first).filter(isUp).length;
   const old = from(start + partition).filter(
     (pod) => revisionOf(pod) !== history.latest.metadata.name,
   );
@@ -173,9 +200,27 @@ export function statefulSetStatus(observed: Observation): StatefulSetStatus {
     currentRevision: current.metadata.name,
     updateRevision: history.latest.metadata.name,
     collisionCount: history.collisionCount,
-    conditions: set.status.conditions,
+    conditions: withRecreation(observed, isComplete),
     availableReplicas: ready.filter((pod) => isAvailable(pod, { minReadySeconds, nowMs })).length,
   };
+}
+
+/** The set's conditions, with `Progressing` once the strategy Recreate has begun an update. */
+function withRecreation(
+  observed: Observation,
+  isComplete: boolean,
+): StatefulSetStatus['conditions'] {
+  const { spec, status } = observed.set;
+  if (spec.updateStrategy?.type !== 'Recreate') return status.conditions;
+  const old = status.conditions?.find(({ type }) => type === 'Progressing');
+  const isDeleting = toRecreate(observed).length > 0;
+  const isUnderWay = isDeleting || currentRevision(observed) !== observed.history.latest;
+  if (!isUnderWay && (old === undefined || !isComplete)) return status.conditions;
+  const stage = RECREATION[isDeleting ? 'deleting' : isComplete ? 'complete' : 'creating'];
+  const lastTransitionTime =
+    old?.status === stage.status ? old.lastTransitionTime : formatTime(observed.nowMs);
+  const others = status.conditions?.filter((each) => each !== old) ?? [];
+  return [...others, { type: 'Progressing', ...stage, lastTransitionTime }];
 }
 
 /** Returns the revisions beyond the history limit. Those in use do not count towards it. */

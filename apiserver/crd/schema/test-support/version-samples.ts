@@ -29,6 +29,7 @@ export const EXPRESSIONS: readonly (readonly [KubernetesVersion, string, RegExp?
   ['1.35', '[2, 1].sort() == [1, 2]', /undeclared reference to 'sort'/],
   ['1.35', '[1].sortBy(v, v) == [1]', /undeclared reference to 'sortBy'/],
   ['1.35', 'lists.range(1) == [0]', /undeclared reference to 'lists'/],
+  ['1.38', "[1].includes(1) && 'a'.includes('a')", /undeclared reference to 'includes'/],
 ];
 
 const QUANTITY = {
@@ -53,6 +54,11 @@ export const SCHEMAS: readonly (readonly [KubernetesVersion, JsonObject, RegExp?
     /factor of 1\.005010x/,
   ],
   ['1.34', { type: 'array', maxItems: 16, items: QUANTITY }, /factor of 1\.006638x/],
+  [
+    '1.38',
+    objectOf({ text: TEXT }, "url(self.text).getHost().contains('a')"),
+    /factor of more than 100x/,
+  ],
 ];
 
 /** Each field has values that only some versions accept. */
@@ -60,6 +66,8 @@ export const VERSIONED_SPEC = objectOf({
   name: { type: 'string', format: 'k8s-short-name' },
   small: { ...INTEGER, format: 'int32' },
   text: ruled(TEXT, "self.lastIndexOf('a') == -1"),
+  few: { type: 'array', minItems: 1, items: INTEGER },
+  short: { ...TEXT, minLength: 2 },
   ratio: ruled({ type: 'number' }, "'%e'.format([self]) == '2.000000×10⁰⁰'"),
   pair: objectOf({ n: { ...INTEGER, nullable: true } }, 'self == self'),
 });

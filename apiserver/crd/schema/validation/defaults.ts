@@ -37,10 +37,11 @@ export function defaultErrors(schema: StructuralSchema, at: string, gates: Featu
   const errors: FieldError[] = [];
   const spend = limitedSteps(PATTERN_STEPS_MAX);
   const ignoredFormats = laterFormatsOfDefaults(gates);
+  const hasMinimumReasons = gates.isEnabled('CrdMinimumReasons');
   const visit = (each: StructuralSchema, place: string, inResource?: InResource): void => {
     const { items, properties = {}, default: value } = each;
     if (value !== undefined) {
-      const here = { at: `${place}.default`, spend, ignoredFormats, inResource };
+      const here = { at: `${place}.default`, spend, ignoredFormats, hasMinimumReasons, inResource };
       appendErrors(errors, errorsOf(each, value, here));
     }
     if (items !== undefined) {
@@ -61,6 +62,7 @@ interface DefaultPlace {
   readonly at: string;
   readonly spend: SpendSteps;
   readonly ignoredFormats: readonly string[];
+  readonly hasMinimumReasons: boolean;
   readonly inResource: InResource | undefined;
 }
 

@@ -7,8 +7,10 @@ import {
   forbiddenField,
   invalidField,
   requiredField,
+  tooFewField,
   tooLongField,
   tooManyField,
+  tooShortField,
   unsupportedField,
   type FieldError,
 } from '../../../machinery/field-error';
@@ -34,6 +36,7 @@ export interface Findings {
   /** The step budget that all checks and patterns of one value share. */
   readonly spend: SpendSteps;
   readonly ignoredFormats: readonly string[];
+  readonly hasMinimumReasons: boolean;
 }
 
 /** The path under which errors are reported. */
@@ -60,8 +63,12 @@ export class UndecidedPattern extends Error {
 }
 
 /** Starts an empty collection of errors, with a budget for patterns. */
-export function newFindings(spend: SpendSteps, ignoredFormats: readonly string[]): Findings {
-  return { errors: [], checks: 0, spend, ignoredFormats };
+export function newFindings({
+  spend,
+  ignoredFormats,
+  hasMinimumReasons,
+}: Omit<Findings, 'errors' | 'checks'>): Findings {
+  return { errors: [], checks: 0, spend, ignoredFormats, hasMinimumReasons };
 }
 
 /** Adds an error, unless there are more already than will be reported. */
@@ -116,6 +123,23 @@ export function addTooMany(
   { actual, most }: { readonly actual: number; readonly most: number },
 ): void {
   add(findings, () => tooManyField(fieldOf(place), actual, most));
+}
+
+/** Adds an error for a string that is below `minLength`. */
+export function addTooShort(findings: Findings, place: Place, text: string, least: number): void {
+  if (findings.hasMinimumReasons) add(findings, () => tooShortField(fieldOf(place), least));
+  else addFault(findings, place, text, `should be at least ${least} chars long`);
+}
+
+/** Adds an error for a list with too few items, or an object with too few properties. */
+export function addTooFew(
+  findings: Findings,
+  place: Place,
+  { actual, least }: { readonly actual: number; readonly least: number },
+  noun: 'items' | 'properties',
+): void {
+  if (findings.hasMinimumReasons) add(findings, () => tooFewField(fieldOf(place), actual, least));
+  else addFault(findings, place, actual, `should have at least ${least} ${noun}`);
 }
 
 /** Adds an error for a value that is not in `enum`. */

@@ -9,6 +9,7 @@ import {
   addFactorFault,
   addFault,
   addTooLong,
+  addTooShort,
   addTypeFault,
   addWithoutField,
   UndecidedPattern,
@@ -66,7 +67,7 @@ export function checkText(
   if (maxLength !== undefined && lengthOf(text) > maxLength) {
     addTooLong(findings, place, maxLength);
   } else if (minLength !== undefined && lengthOf(text) < minLength) {
-    addFault(findings, place, text, `should be at least ${String(minLength)} chars long`);
+    addTooShort(findings, place, text, minLength);
   } else if (pattern !== '') checkPattern({ schema, pattern }, text, place, findings);
   const format = usedFormat(schema, findings.ignoredFormats);
   const isFormatted = format === '' ? undefined : formatOf(format);

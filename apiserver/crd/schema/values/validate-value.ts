@@ -13,9 +13,9 @@ import { limitedSteps, StepsExceeded } from '../../../machinery/re2';
 import type { StructuralSchema } from '../../../schema';
 import {
   add,
-  addFault,
   addForbidden,
   addRequired,
+  addTooFew,
   addTooMany,
   addUnsupported,
   addWithoutField,
@@ -38,6 +38,8 @@ export interface ValidationOptions {
   readonly spend?: SpendSteps;
   /** The formats that the server's version does not enforce. */
   readonly ignoredFormats?: readonly string[];
+  /** Whether a value below a minimum size is too short or too few, and not just invalid. */
+  readonly hasMinimumReasons?: boolean;
 }
 
 /**
@@ -58,9 +60,10 @@ export function validateValue(
     prefix = '',
     spend = limitedSteps(PATTERN_STEPS_MAX),
     ignoredFormats = [],
+    hasMinimumReasons = false,
   }: ValidationOptions = {},
 ): readonly FieldError[] {
-  const findings = newFindings(spend, ignoredFormats);
+  const findings = newFindings({ spend, ignoredFormats, hasMinimumReasons });
   try {
     validateChild(schema, { value, old }, { prefix, name: '' }, findings);
   } catch (error) {
@@ -159,8 +162,7 @@ function validateList(
     }
   }
   if (minItems !== undefined && list.length < minItems) {
-    const text = `should have at least ${String(minItems)} items`;
-    addFault(findings, place, list.length, text);
+    addTooFew(findings, place, { actual: list.length, least: minItems }, 'items');
   }
   if (maxItems !== undefined && list.length > maxItems) {
     addTooMany(findings, place, { actual: list.length, most: maxItems });
@@ -178,8 +180,7 @@ function validateObject(
   const names = Object.keys(object).filter((name) => object[name] !== undefined);
   findings.spend(names.length + required.length);
   if (minProperties !== undefined && names.length < minProperties) {
-    const text = `should have at least ${String(minProperties)} properties`;
-    addFault(findings, place, names.length, text);
+    addTooFew(findings, place, { actual: names.length, least: minProperties }, 'properties');
   }
   if (maxProperties !== undefined && names.length > maxProperties) {
     addTooMany(findings, place, { actual: names.length, most: maxProperties });
@@ -218,7 +219,7 @@ function validateCombinations(
 ): void {
   const { anyOf = [], oneOf = [], allOf = [], not } = schema;
   const outcomeOf = (each: StructuralSchema): Findings => {
-    const found = newFindings(findings.spend, findings.ignoredFormats);
+    const found = newFindings(findings);
     validate(each, { value, old: undefined }, place, found);
     return found;
   };

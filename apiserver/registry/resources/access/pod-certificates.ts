@@ -8,7 +8,7 @@ import { pathField } from '../../../machinery/field-selector';
 import { listAt, objectAt, textAt, valueAt, withoutFields } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import type { KubernetesObject } from '../../../machinery/object';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import { absent, ensured } from '../defaults/fill';
 import { column, labelsText, nameColumn } from '../printers/columns';
 import { immutable, onCreate, type ChangeCheck } from '../validation/change';
@@ -90,10 +90,11 @@ const statusErrors: ChangeCheck = (request, old) => {
 };
 
 /** Describes PodCertificateRequests. */
-export const podCertificateRequestKind: BuiltinKind = {
+export const podCertificateRequestKind: GatedKind = (gates) => ({
   group: 'certificates.k8s.io',
   kind: 'PodCertificateRequest',
   allowUnconditionalUpdate: false,
+  ...(gates.isEnabled('CertificateGenerations') && { generationFields: ['spec'] }),
   statusKeepsMetadata: true,
   unownedFields: {},
   defaults: ensured('spec', absent({ maxExpirationSeconds: 86_400 })),
@@ -122,4 +123,4 @@ export const podCertificateRequestKind: BuiltinKind = {
       labelsText(valueAt(request, 'spec', 'unverifiedUserAnnotations')),
     ],
   },
-};
+});

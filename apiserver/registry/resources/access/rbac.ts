@@ -1,10 +1,11 @@
 /** Roles and their bindings (k8s: rbac/validation). */
+import type { FeatureGates } from '../../../features';
 import { invalidField, requiredField } from '../../../machinery/field-error';
 import { listAt, textAt } from '../../../machinery/fields';
 import { sameJson } from '../../../machinery/json';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
 import type { KubernetesObject } from '../../../machinery/object';
-import type { BuiltinKind } from '../builtin-kind';
+import type { BuiltinKind, GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { column, printer, wide } from '../printers/columns';
 import { always } from '../validation/change';
@@ -111,7 +112,11 @@ const common: Omit<BuiltinKind, 'kind'> = {
   allowCreateOnUpdate: true,
 };
 
-function binding(isNamespaced: boolean, ...kinds: readonly string[]): Omit<BuiltinKind, 'kind'> {
+function binding(
+  gates: FeatureGates,
+  isNamespaced: boolean,
+  ...kinds: readonly string[]
+): Omit<BuiltinKind, 'kind'> {
   const roleRef = fields({
     apiGroup: alwaysOneOf(rbacGroup),
     kind: alwaysOneOf(...kinds),
@@ -125,13 +130,17 @@ function binding(isNamespaced: boolean, ...kinds: readonly string[]): Omit<Built
     ...common,
     defaults: bindingDefaults,
     validate: always(check),
-    validateUpdate: roleChange,
+    validateUpdate: (changed, old) => roleChange(gates, changed, old),
     printer: bindingPrinter,
   };
 }
 
 /** `roleRef` is immutable, since changing it would silently turn one grant into another. */
-function roleChange({ roleRef }: KubernetesObject, old: KubernetesObject): FieldErrors {
+function roleChange(
+  gates: FeatureGates,
+  { roleRef }: KubernetesObject,
+  old: KubernetesObject,
+): FieldErrors {
   if (sameJson(roleRef, old['roleRef'])) return [];
   // k8s prints the Go field names.
   const shown = {
@@ -139,7 +148,10 @@ function roleChange({ roleRef }: KubernetesObject, old: KubernetesObject): Field
     Kind: textAt(roleRef, 'kind'),
     Name: textAt(roleRef, 'name'),
   };
-  return [invalidField('roleRef', shown, 'cannot change roleRef')];
+  const detail = gates.isEnabled('RoleRefImmutable')
+    ? 'field is immutable'
+    : 'cannot change roleRef';
+  return [invalidField('roleRef', shown, detail)];
 }
 
 const roleSelector: Check = (selector, at) => {
@@ -169,13 +181,13 @@ export const clusterRoleKind: BuiltinKind = {
 };
 
 /** A RoleBinding refers to a Role or a ClusterRole. */
-export const roleBindingKind: BuiltinKind = {
+export const roleBindingKind: GatedKind = (gates) => ({
   kind: 'RoleBinding',
-  ...binding(true, 'Role', 'ClusterRole'),
-};
+  ...binding(gates, true, 'Role', 'ClusterRole'),
+});
 
 /** A ClusterRoleBinding refers to a ClusterRole. */
-export const clusterRoleBindingKind: BuiltinKind = {
+export const clusterRoleBindingKind: GatedKind = (gates) => ({
   kind: 'ClusterRoleBinding',
-  ...binding(false, 'ClusterRole'),
-};
+  ...binding(gates, false, 'ClusterRole'),
+});

@@ -3,7 +3,7 @@ import { pemBlocks } from '../../../auth';
 import { invalidField } from '../../../machinery/field-error';
 import { pathField } from '../../../machinery/field-selector';
 import { textAt } from '../../../machinery/fields';
-import type { BuiltinKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import { column, nameColumn, none } from '../printers/columns';
 import { always, immutable } from '../validation/change';
 import { fields, maxBytes, object, present, text, untilError } from '../validation/check';
@@ -37,11 +37,12 @@ const names = object(({ metadata, spec }) => {
 });
 
 /** Describes ClusterTrustBundles. */
-export const clusterTrustBundleKind: BuiltinKind = {
+export const clusterTrustBundleKind: GatedKind = (gates) => ({
   group: 'certificates.k8s.io',
   kind: 'ClusterTrustBundle',
   nameRule: 'pathSegment',
   allowUnconditionalUpdate: false,
+  ...(gates.isEnabled('CertificateGenerations') && { generationFields: ['spec'] }),
   validate: always(
     names,
     fields({ spec: fields({ signerName: present(signerName), trustBundle }) }),
@@ -52,4 +53,4 @@ export const clusterTrustBundleKind: BuiltinKind = {
     columns: [nameColumn, column('SignerName')],
     cells: ({ metadata, spec }) => [metadata.name ?? '', textAt(spec, 'signerName') || none],
   },
-};
+});

@@ -1,4 +1,5 @@
 /** Nodes (k8s: core/validation, registry/core/node). */
+import type { FeatureGates } from '../../../features';
 import { duplicateField, invalidField, requiredField } from '../../../machinery/field-error';
 import { pathField } from '../../../machinery/field-selector';
 import {
@@ -42,12 +43,15 @@ import {
   each,
   fields,
   isUnset,
+  maxItems,
   misplaced,
   object,
   text,
+  untilError,
   type Check,
 } from '../validation/check';
 import { cidr, cidrWarningsFor, parseCidr } from '../validation/cidrs';
+import { qualifiedName } from '../validation/formats';
 import { uniqueItems, warningsAt } from '../validation/lists';
 import { amountErrors } from '../validation/quantities';
 import { greaterThanZero, taints } from '../validation/scheduling';
@@ -151,6 +155,16 @@ function setOnce(field: 'podCIDRs' | 'providerID', shown: string): ChangeCheck {
   return (node, old) => (isUnset(valueAt(old, 'spec', field)) ? [] : change(node, old));
 }
 
+function podCidrChange(gates: FeatureGates): ChangeCheck {
+  const change = setOnce('podCIDRs', 'podCIDR');
+  return (node, old) =>
+    change(node, old).map((error) =>
+      gates.isEnabled('ClearedPodCidrsInvalid') && isUnset(valueAt(node, 'spec', 'podCIDRs'))
+        ? invalidField(error.field, null, 'field cannot be cleared once set')
+        : error,
+    );
+}
+
 const allocatableByDefault = (status: JsonObject): JsonObject =>
   status['capacity'] === undefined
     ? status
@@ -216,13 +230,17 @@ function nodeAddress(node: KubernetesObject, type: string): string {
   return textAt(found, 'address') || none;
 }
 
+const podPreemptionPolicy = fields({
+  disableResizePreemption: untilError(maxItems(20), all(uniqueItems, each(qualifiedName))),
+});
+
 const nodeErrors = always(
   annotations,
   // k8s reports taints under metadata.
   object((node) => taints(valueAt(node, 'spec', 'taints'), 'metadata.taints')),
   nodeStatus,
   swap,
-  fields({ spec: fields({ podCIDRs: all(each(cidr), dualStack) }) }),
+  fields({ spec: fields({ podCIDRs: all(each(cidr), dualStack), podPreemptionPolicy }) }),
 );
 
 const distinctCidrs = always(fields({ spec: fields({ podCIDRs: uniqueItems }) }));
@@ -253,6 +271,13 @@ export const nodeKind: GatedKind = (gates) => ({
       'InPlacePodVerticalScalingSchedulerPreemption',
       fill.inside('spec', fill.without('podPreemptionPolicy')),
     ),
+    gated(
+      'CgroupNamespacesSupport',
+      fill.inside(
+        'status',
+        fill.each('runtimeHandlers', fill.inside('features', fill.without('cgroupNamespaces'))),
+      ),
+    ),
   ],
   prepare: (node, old, context) => dropFeatures(dropConfigSource(node), old, context),
   initialStatus: statusOf,
@@ -261,7 +286,7 @@ export const nodeKind: GatedKind = (gates) => ({
     gates.isEnabled('CorrectedNodeCauses') ? nodeErrors : validations(nodeErrors, distinctCidrs),
   ),
   validateUpdate: allChanges(
-    setOnce('podCIDRs', 'podCIDR'),
+    podCidrChange(gates),
     setOnce('providerID', 'providerID'),
     onChange('spec.externalID', forbiddenValue('may not be updated')),
   ),

@@ -15,7 +15,7 @@ import { sameJson } from '../../../machinery/json';
 import { labelSelectorErrors } from '../../../machinery/label-validation';
 import type { JsonObject } from '../../../machinery/object';
 import type { Strategy } from '../../strategy';
-import type { BuiltinKind, GatedKind } from '../builtin-kind';
+import type { GatedKind } from '../builtin-kind';
 import * as fill from '../defaults/fill';
 import { gated } from '../gated-fields';
 import { column, none, printer, scalarText, unset } from '../printers/columns';
@@ -145,7 +145,11 @@ export const csiDriverKind: GatedKind = (gates) => ({
   ],
   validate: always(fields({ spec: driverSpec })),
   validateUpdate: allChanges(
-    onChange('spec.attachRequired', immutableValue, 'spec.attachedRequired'),
+    onChange(
+      'spec.attachRequired',
+      immutableValue,
+      gates.isEnabled('CorrectedStorageCauses') ? 'spec.attachRequired' : 'spec.attachedRequired',
+    ),
     immutable('spec.volumeLifecycleModes'),
   ),
   ...(gates.isEnabled('CSIServiceAccountTokenSecrets') && { warnings: tokenWarnings }),
@@ -215,14 +219,16 @@ export const csiNodeKind: GatedKind = (gates) => ({
 });
 
 /** Describes CSIStorageCapacities. */
-export const csiStorageCapacityKind: BuiltinKind = {
+export const csiStorageCapacityKind: GatedKind = (gates) => ({
   group: 'storage.k8s.io',
   kind: 'CSIStorageCapacity',
   allowUnconditionalUpdate: false,
   validate: always(
     fields({
       nodeTopology: labelSelectorErrors,
-      storageClassName: orEmpty(dnsSubdomain),
+      storageClassName: (gates.isEnabled('CorrectedStorageCauses') ? required : orEmpty)(
+        dnsSubdomain,
+      ),
       capacity: notNegative,
     }),
   ),
@@ -233,4 +239,4 @@ export const csiStorageCapacityKind: BuiltinKind = {
       labelNotice(label, `nodeTopology.matchLabels.${label}`),
     ),
   ],
-};
+});

@@ -174,3 +174,6 @@ export function isZeroCount(value: Json | undefined): boolean {
     ? percentOf(value) === 0 && !/^[+-]?0*[1-9]\d*$/.test(value)
     : (value ?? 0) === 0;
 }
+
+/** The owner of a file in a volume. */
+export const fileOwner = between(0, 2 ** 31 - 1);

@@ -9,7 +9,7 @@ import { NUMBER_SUITE } from './numbers';
 import { POLICY_SUITES } from './policies';
 import { REQUEST_FORM_SUITE } from './request-forms';
 import { SERVICE_SUITE } from './services';
-import { SELECTOR_SUITE, VERSION_SUITE } from './versions';
+import { FIXED_LATER_SUITE, SELECTOR_SUITE, VERSION_SUITE } from './versions';
 import { WEBHOOK_MATCHING_SUITES } from './webhook-matching';
 import { WEBHOOK_RESPONSE_SUITES } from './webhook-responses';
 import { WEBHOOK_WRITE_SUITES } from './webhook-writes';
@@ -28,6 +28,7 @@ export const SCENARIOS: readonly Suite[] = [
   AGGREGATION_SUITE,
   VERSION_SUITE,
   SELECTOR_SUITE,
+  FIXED_LATER_SUITE,
   MATCHED_TEXT_SUITE,
   SERVICE_SUITE,
 ];

@@ -1,4 +1,4 @@
-/** What changed in CRDs between versions, and no mutation of a sample reaches. */
+/** What changed between versions, and no mutation of a sample reaches. */
 import {
   EXPRESSIONS,
   LOOSE_STATUS,
@@ -7,9 +7,10 @@ import {
   STRICT_STATUS,
   VERSIONED_SPEC,
 } from '../../../../apiserver/crd/schema/test-support/version-samples';
+import { objectAt } from '../../../../apiserver/machinery/fields';
 import type { JsonObject } from '../../../../apiserver/machinery/object';
-import type { Step, Suite } from '../cases/case';
-import { casesOf, patch, post, thing, things } from './steps';
+import { PATCH_HEADERS, type Step, type Suite } from '../cases/case';
+import { casesOf, labelled, NAMESPACE, patch, PODS, post, thing, things } from './steps';
 
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const CRD = `${CRDS}/things.$NS.example.com`;
@@ -77,5 +78,62 @@ export const SELECTOR_SUITE: Suite = {
         spec: { selectors: [{ cel: { expression } }] },
       }),
     ),
+  }),
+};
+
+const CLAIMS = `${NAMESPACE}/persistentvolumeclaims`;
+const LIMITS = [
+  { type: 'PersistentVolumeClaim', max: { storage: '1Gi' } },
+  { type: 'Container', max: { cpu: '1' } },
+];
+const sized = (limits: JsonObject): JsonObject => ({
+  spec: { containers: [{ name: 'c', image: 'i', resources: { limits, requests: limits } }] },
+});
+
+function withShortName(plural: string, kind: string): Step {
+  const names = { plural, kind, shortNames: ['s'] };
+  const spec = { ...objectAt(definition(LOOSE_STATUS), 'spec'), names };
+  return { ...post(CRDS, { metadata: { name: `${plural}.$NS.example.com` }, spec }), setup: true };
+}
+
+const untilCrd = (plural: string, until: string): Step => ({
+  method: 'GET',
+  path: `${CRDS}/${plural}.$NS.example.com`,
+  until,
+  setup: true,
+});
+
+/** Faults that Kubernetes 1.38 has fixed, and that an earlier version must still have. */
+export const FIXED_LATER_SUITE: Suite = {
+  name: 'versions before a fix',
+  setup: [],
+  cases: casesOf('versions', {
+    'objects that are older than a LimitRange': [
+      post(
+        CLAIMS,
+        labelled('a', {
+          spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '2Gi' } } },
+        }),
+      ),
+      { ...post(PODS, labelled('a', sized({ cpu: '2', memory: '1Gi' }))), setup: true },
+      post(`${NAMESPACE}/limitranges`, labelled('a', { spec: { limits: LIMITS } })),
+      { ...post(`${PODS}?dryRun=All`, labelled('b', sized({ cpu: '2' }))), until: '^403' },
+      patch(`${CLAIMS}/a`, { metadata: { labels: { a: 'b' } } }),
+      { ...patch(`${PODS}/a/resize`, sized({ memory: '2Gi' })), headers: PATCH_HEADERS.strategic },
+    ],
+    'a short name in conflict is removed': [
+      withShortName('firsts', 'First'),
+      untilCrd('firsts', 'InitialNamesAccepted'),
+      withShortName('seconds', 'Second'),
+      untilCrd('seconds', 'ShortNamesConflict.*NotAccepted|NotAccepted.*ShortNamesConflict'),
+      {
+        ...patch(`${CRDS}/seconds.$NS.example.com`, { spec: { names: { shortNames: null } } }),
+        setup: true,
+      },
+      // The controller takes definitions in order, so it is past the change after the next one.
+      { ...post(CRDS, definition(LOOSE_STATUS)), setup: true },
+      untilCrd('things', 'InitialNamesAccepted'),
+      { method: 'GET', path: '/apis/$NS.example.com/v1/namespaces/$NS/seconds' },
+    ],
   }),
 };

@@ -104,6 +104,9 @@ csr:
   - status: { conditions: [{ type: Failed, status: 'True' }, { type: Failed, status: 'True' }] }
     causes: ['status.conditions[1].type Duplicate']
 node:
+  - update: { spec: { podCIDR: null, podCIDRs: null } }
+    causes: [spec.podCIDRs Invalid]
+    before: { '1.38': { causes: [spec.podCIDRs Forbidden] } }
   - create: { spec: { podCIDRs: [192.0.2.0/24, 192.0.2.0/24] } }
     causes: [spec.podCIDRs Invalid]
     before: { '1.33': { causes: [spec.podCIDRs Invalid, 'spec.podCIDRs[1] Duplicate'] } }

@@ -7,12 +7,13 @@ import { inside, without } from '../../defaults/fill';
 import { gated } from '../../gated-fields';
 import { column, countAt, printer } from '../../printers/columns';
 import { readyText, templateCells, templateColumns } from '../../printers/templates';
-import { immutable } from '../../validation/change';
+import { allChanges, immutable } from '../../validation/change';
 import { all, fields, forbidden, invalidIfSet, object, when } from '../../validation/check';
 import { countOrPercent, isZeroCount } from '../../validation/formats';
 import { countOrShare, counts } from '../counts';
 import { perOptions } from '../pod/spec/options';
 import { dropGatedTemplateFields, nameAndTemplateWarnings, templateOptions } from '../templates';
+import { fixedAnnotations, unpairedAnnotations } from '../workload-annotations';
 import { deploymentDefaults } from './defaults';
 import { replicaSetSpec } from './replica-set';
 import { deploymentStatusErrors, terminatingReplicas } from './status';
@@ -77,9 +78,12 @@ export const deploymentKind: GatedKind = (gates) => ({
   ],
   prepareForStatusUpdate: (deployment, old) =>
     withMetadata({ ...deployment, spec: old['spec'] }, { labels: old.metadata.labels }),
-  validate: ({ spec }, old) => deploymentSpec(templateOptions(gates, old))(spec, 'spec'),
-  validateUpdate: immutable('spec.selector'),
-  validateStatusUpdate: deploymentStatusErrors,
+  validate: ({ metadata, spec }, old) => [
+    ...deploymentSpec(templateOptions(gates, old))(spec, 'spec'),
+    ...(old === undefined ? unpairedAnnotations(gates, metadata) : []),
+  ],
+  validateUpdate: allChanges(fixedAnnotations(gates), immutable('spec.selector')),
+  validateStatusUpdate: allChanges(fixedAnnotations(gates), deploymentStatusErrors),
   warnings: (object, old) => nameAndTemplateWarnings(gates, object, old),
   unownedFields: { status: ['metadata.labels'] },
   printer: deploymentPrinter,

@@ -6,7 +6,7 @@ import type { TableCells } from '../../../../machinery/table';
 import type { GatedKind } from '../../builtin-kind';
 import { column, containerCells, countAt, labelsText, printer } from '../../printers/columns';
 import { templateCells, templateColumns } from '../../printers/templates';
-import { immutable } from '../../validation/change';
+import { allChanges, immutable } from '../../validation/change';
 import { all, atLeast, fields, object, required } from '../../validation/check';
 import { counts } from '../counts';
 import { perOptions } from '../pod/spec/options';
@@ -21,6 +21,7 @@ import {
   templateOptions,
   templateWarnings,
 } from '../templates';
+import { fixedAnnotations, unpairedAnnotations } from '../workload-annotations';
 import { replicaSetDefaults, replicationControllerDefaults } from './defaults';
 import { replicaSetStatusErrors, terminatingReplicas } from './status';
 
@@ -54,9 +55,12 @@ export const replicaSetKind: GatedKind = (gates) => ({
   defaults: replicaSetDefaults,
   prepare: dropGatedTemplateFields,
   gatedFields: [terminatingReplicas],
-  validate: ({ spec }, old) => replicaSetSpec(templateOptions(gates, old))(spec, 'spec'),
-  validateUpdate: immutable('spec.selector'),
-  validateStatusUpdate: replicaSetStatusErrors,
+  validate: ({ metadata, spec }, old) => [
+    ...replicaSetSpec(templateOptions(gates, old))(spec, 'spec'),
+    ...(old === undefined ? unpairedAnnotations(gates, metadata) : []),
+  ],
+  validateUpdate: allChanges(fixedAnnotations(gates), immutable('spec.selector')),
+  validateStatusUpdate: allChanges(fixedAnnotations(gates), replicaSetStatusErrors),
   warnings: (object, old) => nameAndTemplateWarnings(gates, object, old),
   printer: printer(replicaColumns, replicaCells, templateColumns, templateCells),
 });
@@ -85,10 +89,9 @@ export const replicationControllerKind: GatedKind = (gates) => ({
   prepare: dropGatedTemplateFields,
   validate: ({ spec }, old) => controllerSpec(templateOptions(gates, old))(spec, 'spec'),
   validateStatusUpdate: replicaSetStatusErrors,
-  // On an update, Kubernetes warns about the old template and not the new one.
   warnings: (controller, old) =>
-    old === undefined
-      ? nameAndTemplateWarnings(gates, controller)
+    old === undefined || gates.isEnabled('ControllerWarnsOfNewTemplate')
+      ? nameAndTemplateWarnings(gates, controller, old)
       : templateWarnings(gates, old, controller),
   garbageCollection: 'orphanDependents',
   selectableFields: [pathField('status.replicas', { absent: '0' })],

@@ -16,6 +16,7 @@ import { absent, inside, without, type Fill } from '../../defaults/fill';
 import { dropping, gated } from '../../gated-fields';
 import { column, containerCells, printer } from '../../printers/columns';
 import { imageColumns, readyText } from '../../printers/templates';
+import { immutable } from '../../validation/change';
 import {
   all,
   alwaysOneOf,
@@ -54,15 +55,19 @@ const maxUnavailable = optional(
   ),
 );
 const rolling = fields({ rollingUpdate: fields({ partition: atLeast(0), maxUnavailable }) });
-const onDelete = fields({
+const notRolling = fields({
   rollingUpdate: invalidIfSet("only allowed for updateStrategy 'RollingUpdate'"),
 });
 
-const updateStrategy = object((strategy, at) => {
-  if (strategy['type'] === 'RollingUpdate') return rolling(strategy, at);
-  if (strategy['type'] === 'OnDelete') return onDelete(strategy, at);
-  return [invalidField(at, strategy, "must be 'RollingUpdate' or 'OnDelete'")];
-});
+const updateStrategy = (gates: FeatureGates): Check =>
+  object((strategy, at) => {
+    const { type } = strategy;
+    const recreates = gates.isEnabled('StatefulSetRecreateStrategy');
+    if (type === 'RollingUpdate') return rolling(strategy, at);
+    if (type === 'OnDelete' || (recreates && type === 'Recreate')) return notRolling(strategy, at);
+    const others = recreates ? ", 'OnDelete', or 'Recreate'" : " or 'OnDelete'";
+    return [invalidField(at, strategy, `must be 'RollingUpdate'${others}`)];
+  });
 
 /** The template as the controller completes it: with a volume for each claim, and its own names. */
 const completedTemplate = perOptions((options) =>
@@ -89,7 +94,7 @@ const statefulSetSpec = perOptions((options) =>
         (policy) => policy === 'OrderedReady' || policy === 'Parallel',
         "must be 'OrderedReady' or 'Parallel'",
       ),
-      updateStrategy,
+      updateStrategy: updateStrategy(options.gates),
       persistentVolumeClaimRetentionPolicy: fields({
         whenDeleted: retention,
         whenScaled: retention,
@@ -131,11 +136,19 @@ const mutableFields = [
   'minReadySeconds',
 ];
 
+const immutableFields = immutable(
+  'spec.selector',
+  'spec.volumeClaimTemplates',
+  'spec.serviceName',
+  'spec.podManagementPolicy',
+);
+
 function specChangeErrors(
   gates: FeatureGates,
   set: KubernetesObject,
   old: KubernetesObject,
 ): FieldErrors {
+  if (gates.isEnabled('StatefulSetFieldCauses')) return immutableFields(set, old);
   const mutable = mutableFields.filter(
     (name) => name !== 'revisionHistoryLimit' || gates.isEnabled('MutableStatefulSetHistoryLimit'),
   );

@@ -21,6 +21,7 @@ import {
 } from '../../validation/check';
 import { podSpecGatesAt } from '../pod/gated-fields';
 import { perOptions, podOptions } from '../pod/spec/options';
+import { unpairedAnnotations } from '../workload-annotations';
 import { cronJobDefaults } from './defaults';
 import { gatedJobFields } from './gated-fields';
 import { jobSpec, jobWarnings } from './job-spec';
@@ -139,6 +140,11 @@ export const cronJobKind: GatedKind = (gates) => ({
   validate: (job, old) => [
     ...scheduleZoneErrors(job, old),
     ...cronJobSpec(podOptions(gates, valueAt(old, ...POD_SPEC)))(job['spec'], 'spec'),
+    ...unpairedAnnotations(
+      gates,
+      valueAt(job, 'spec', 'jobTemplate', 'metadata'),
+      'spec.jobTemplate.metadata',
+    ),
     ...(old === undefined ? shortName(job.metadata.name, 'metadata.name') : []),
   ],
   warnings: (job, old) => [

@@ -32,6 +32,7 @@ import {
   selectsTemplate,
   templateOptions,
 } from '../templates';
+import { fixedAnnotations, PARENT_GROUP, unpairedAnnotations } from '../workload-annotations';
 import { jobDefaults } from './defaults';
 import { gatedJobFields } from './gated-fields';
 import { isIndexed, jobSpec, jobWarnings } from './job-spec';
@@ -180,6 +181,7 @@ export const jobKind: GatedKind = (gates) => ({
   validate: (job, old) => [
     ...generatedSelectorErrors(job, old),
     ...specWithSelector(templateOptions(gates, old))(job['spec'], 'spec'),
+    ...(old === undefined ? unpairedAnnotations(gates, job.metadata) : []),
     ...hostNameErrors(job),
   ],
   validateUpdate: allChanges(
@@ -193,8 +195,11 @@ export const jobKind: GatedKind = (gates) => ({
       'spec.managedBy',
       'spec.successPolicy',
     ),
+    fixedAnnotations(gates, PARENT_GROUP),
   ),
-  validateStatusUpdate: (job, old) => jobStatusErrors(gates, job, old),
+  validateStatusUpdate: allChanges(fixedAnnotations(gates, PARENT_GROUP), (job, old) =>
+    jobStatusErrors(gates, job, old),
+  ),
   warnings: jobWarnings(gates, 'spec'),
   garbageCollection: 'orphanDependents',
   missingPolicyWarning:

@@ -28,6 +28,7 @@ import {
   attributeName,
   boundedList,
   boundedSet,
+  capacityAmounts,
   deviceConfiguration,
   deviceTaintEffect,
   keyedBy,
@@ -58,6 +59,7 @@ const exactRequest = (gates: FeatureGates, origin: Origin): Check =>
       selectors: deviceSelectors(gates, origin),
       allocationMode: oneOf('All', 'ExactCount'),
       tolerations: each(toleration(gates)),
+      capacity: fields({ requests: capacityAmounts(gates) }),
     }),
     when(
       ({ allocationMode }) => allocationMode === 'All',

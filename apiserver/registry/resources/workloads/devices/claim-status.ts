@@ -1,4 +1,5 @@
 /** `resourceclaims/status` (k8s: resource/validation, registry/resource/resourceclaim). */
+import type { FeatureGates } from '../../../../features';
 import { forbiddenField, invalidField } from '../../../../machinery/field-error';
 import { listAt, objectAt, textAt, valueAt } from '../../../../machinery/fields';
 import { canonicalJson } from '../../../../machinery/json';
@@ -29,10 +30,12 @@ import {
   bindingConditions,
   boundedList,
   boundedSet,
+  capacityAmounts,
   deviceConfiguration,
   driverData,
   keyedBy,
   poolName,
+  skippedOperations,
 } from './device-fields';
 
 function deviceId(device: Json): string {
@@ -104,6 +107,7 @@ const consumers = boundedSet(
 
 /** Errors of a write through `/status`. */
 export function resourceClaimStatusErrors(
+  gates: FeatureGates,
   claim: KubernetesObject,
   old: KubernetesObject,
 ): FieldErrors {
@@ -117,7 +121,7 @@ export function resourceClaimStatusErrors(
   return [
     ...fields({ reservedFor: consumers, devices })(claim['status'], 'status'),
     ...reservationErrors(claim, old),
-    ...allocationErrors(claim, old),
+    ...allocationErrors(gates, claim, old),
   ];
 }
 
@@ -136,7 +140,11 @@ function reservationErrors(claim: KubernetesObject, old: KubernetesObject): Fiel
 }
 
 /** An allocation can be set and removed, but not changed. */
-function allocationErrors(claim: KubernetesObject, old: KubernetesObject): FieldErrors {
+function allocationErrors(
+  gates: FeatureGates,
+  claim: KubernetesObject,
+  old: KubernetesObject,
+): FieldErrors {
   const at = 'status.allocation';
   const allocation = valueAt(claim, 'status', 'allocation');
   if (allocation === undefined) return [];
@@ -146,8 +154,15 @@ function allocationErrors(claim: KubernetesObject, old: KubernetesObject): Field
     source: required(oneOf('FromClaim', 'FromClass')),
     requests: boundedSet(CLAIM_ITEMS_MAX, request),
   });
+  const usage = fields({
+    skipNodeOperations: skippedOperations,
+    consumedCapacity: capacityAmounts(gates),
+  });
   const devices = fields({
-    results: boundedList(CLAIM_ITEMS_MAX, all(fields({ request }), identity, bindingConditions)),
+    results: boundedList(
+      CLAIM_ITEMS_MAX,
+      all(fields({ request }), identity, bindingConditions, usage),
+    ),
     config: boundedList(2 * CLAIM_ITEMS_MAX, all(origin, deviceConfiguration)),
   });
   return fields({ devices, nodeSelector })(allocation, at);

@@ -6,18 +6,19 @@ import { objectAt, objectsAt, textAt } from '../../../../machinery/fields';
 import type { Json } from '../../../../machinery/object';
 import { all, each, fields, object, required, type Check } from '../../validation/check';
 import { dnsLabel } from '../../validation/formats';
+import { notNegative } from '../../validation/quantities';
 import { byName } from '../pod/container-lists';
 import { boundedSet, entries, keyedBy, sizeOf } from './device-fields';
 
 const COUNTERS_MAX = 32;
 
 /** A list of at most `most` sets of counters, each named by the field `key`. */
-function counterSets(gates: FeatureGates, key: FieldName, most: number): Check {
+function counterSets(gates: FeatureGates, key: FieldName, most: number, counter?: Check): Check {
   const counters: Check = (value, at) => {
     const size = sizeOf(value);
     if (size === 0) return [requiredField(at, '')];
     if (size > COUNTERS_MAX) return [tooManyField(at, size, COUNTERS_MAX)];
-    return entries(gates, dnsLabel)(value, at);
+    return entries(gates, dnsLabel, counter)(value, at);
   };
   const set = fields({ [key]: required(dnsLabel), counters });
   if (gates.isEnabled('DRASeparateCounterSlices')) return boundedSet(most, set, keyedBy(key));
@@ -30,9 +31,16 @@ function totalCount(sets: Json | undefined, at: string): ReturnType<Check> {
   return count > COUNTERS_MAX ? [invalidField(at, count, detail)] : [];
 }
 
+const consumedAmount = object(({ value }, at) =>
+  value === undefined
+    ? [invalidField(at, '', 'must specify one of: `value`, `valueFrom`')]
+    : notNegative(value, `${at}.value`),
+);
+
 /** Checks the `consumesCounters` of a device. */
 export function consumedCounters(gates: FeatureGates): Check {
-  return fields({ consumesCounters: counterSets(gates, 'counterSet', 2) });
+  const counter = gates.isEnabled('DRAStricterValues') ? consumedAmount : undefined;
+  return fields({ consumesCounters: counterSets(gates, 'counterSet', 2, counter) });
 }
 
 /** Devices consume only the counters of their own slice. */

@@ -5,6 +5,7 @@ import {
   invalidField,
   requiredField,
   tooLongField,
+  tooManyField,
 } from '../../../../machinery/field-error';
 import type { FieldName } from '../../../../machinery/field-names';
 import { listAt, objectAt, textAt, textsAt } from '../../../../machinery/fields';
@@ -16,6 +17,7 @@ import {
   collect,
   distinct,
   each,
+  eachEntry,
   fields,
   isRepeat,
   isUnset,
@@ -28,9 +30,12 @@ import {
   text,
   textThat,
   untilError,
+  when,
   type Check,
 } from '../../validation/check';
 import { dnsSubdomain, qualifiedName } from '../../validation/formats';
+import { listThat, uniqueItems } from '../../validation/lists';
+import { notNegative } from '../../validation/quantities';
 import { driverName } from '../../validation/volumes';
 
 /** A list whose items are checked only if there are not too many. */
@@ -97,10 +102,10 @@ const identifier = all(
   ),
 );
 
-/** `[domain/]identifier`. Kubernetes does not check a name with more slashes. */
+/** `[domain/]identifier` */
 export const attributeName = optional((value, at) => {
   const [name, domain, ...more] = textAt(value).split('/').reverse();
-  if (more.length > 0) return [];
+  if (more.length > 0) return [invalidField(at, value, 'must not contain more than one slash')];
   if (domain === undefined) return identifier(name, at);
   return [
     ...(domain === ''
@@ -109,6 +114,33 @@ export const attributeName = optional((value, at) => {
     ...(name === '' ? [invalidField(at, '', 'the name must not be empty')] : identifier(name, at)),
   ];
 });
+
+/** A map of the capacities that a request asks for, or that its allocation consumes. */
+export function capacityAmounts(gates: FeatureGates): Check {
+  const most = 32;
+  const bounded: Check = (map, at) =>
+    sizeOf(map) > most ? [tooManyField(at, sizeOf(map), most)] : [];
+  return when(
+    () => gates.isEnabled('DRAStricterValues'),
+    entries(gates, attributeName),
+    untilError(
+      bounded,
+      eachEntry((_, amount, at) => notNegative(amount, at)),
+    ),
+  );
+}
+
+/** The field `skipNodeOperations`. A name that this version does not know is allowed. */
+export const skippedOperations: Check = all(
+  uniqueItems,
+  listThat(
+    (names) =>
+      !names.includes('NodePrepareResources') ||
+      names.includes('NodeUnprepareResources') ||
+      names.includes('*'),
+    'NodePrepareResources cannot be skipped unless NodeUnprepareResources is also skipped',
+  ),
+);
 
 const DRIVER_DATA_BYTES_MAX = 10 * 1024;
 

@@ -12,8 +12,8 @@ function inValues(name: FieldName, drop: Fill): Fill {
 const inDevices = (...drops: readonly Fill[]): Fill => inside('spec', each('devices', ...drops));
 const conditions = without('bindingConditions', 'bindingFailureConditions');
 
-/** The fields of a ResourceSlice that keelson does not implement. */
-export const unimplementedSliceFields = [
+/** The fields that ResourceSlices got from 1.36 on. Dropping them begins no generation. */
+export const laterSliceFields = [
   gated(
     'DRAListTypeAttributes',
     inDevices(inValues('attributes', without('bools', 'ints', 'strings', 'versions'))),
@@ -37,7 +37,7 @@ export const unimplementedSliceFields = [
   gated('DRAPartitionableDevicesType', inside('spec', without('partitionTypeAttribute'))),
 ];
 
-/** Drops the gated fields of a ResourceSlice, apart from {@link unimplementedSliceFields}. */
+/** Drops the gated fields of a ResourceSlice, apart from {@link laterSliceFields}. */
 export const dropGatedSliceFields = dropping([
   gated(
     'DRAConsumableCapacity',

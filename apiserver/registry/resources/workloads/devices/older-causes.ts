@@ -18,6 +18,11 @@ const keys = {
 
 const causes: readonly OlderCause[] = [
   emptyDriverName,
+  {
+    before: 'DRAStricterValues',
+    error: /more than one slash$|devices\[\d+\]\.nodeSelector.*exactly one node selector term$/,
+    was: () => [],
+  },
   ...Object.entries(keys).map(([list, key]): OlderCause => ({
     before: 'DRADeclarativeValidation',
     error: new RegExp(`^[^:]*${list}\\[\\d+\\]: Duplicate`),

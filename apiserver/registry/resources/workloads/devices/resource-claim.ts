@@ -38,7 +38,8 @@ export const resourceClaimKind: GatedKind = (gates) => ({
     return deviceErrors(gates, deviceClaimSpec(gates, origin)(spec, 'spec'));
   },
   validateUpdate: immutable('spec'),
-  validateStatusUpdate: (claim, old) => deviceErrors(gates, resourceClaimStatusErrors(claim, old)),
+  validateStatusUpdate: (claim, old) =>
+    deviceErrors(gates, resourceClaimStatusErrors(gates, claim, old)),
   unownedFields: gates.isEnabled('DRAStatusOwnsNoMetadata') ? { status: ['metadata'] } : {},
   printer: claimPrinter,
 });

@@ -3,7 +3,7 @@ import type { FeatureGates } from '../../../../features';
 import { invalidField, requiredField } from '../../../../machinery/field-error';
 import { pathField } from '../../../../machinery/field-selector';
 import { listAt, objectAt, objectsAt, textAt } from '../../../../machinery/fields';
-import { sameJson } from '../../../../machinery/json';
+import { isJsonArray, sameJson } from '../../../../machinery/json';
 import { withMetadata } from '../../../object-meta';
 import type { GatedKind } from '../../builtin-kind';
 import { column, printer } from '../../printers/columns';
@@ -24,9 +24,9 @@ import { greaterThanZero, nodeSelector } from '../../validation/scheduling';
 import { driverName } from '../../validation/volumes';
 import { sharedCounters } from './counters';
 import { taintsAddedAt } from './defaults';
-import { publishedDevice } from './device';
-import { boundedSet, keyedBy, poolName } from './device-fields';
-import { dropGatedSliceFields, unimplementedSliceFields } from './gated-fields';
+import { attributeValues, publishedDevice } from './device';
+import { boundedSet, keyedBy, poolName, skippedOperations } from './device-fields';
+import { dropGatedSliceFields, laterSliceFields } from './gated-fields';
 import { deviceErrors } from './older-causes';
 
 const nodeFields = ['nodeName', 'nodeSelector', 'allNodes'];
@@ -34,13 +34,18 @@ const nodeFields = ['nodeName', 'nodeSelector', 'allNodes'];
 const trueIfSet: Check = (value, at) =>
   value === false ? [invalidField(at, value, 'must be either unset or set to true')] : [];
 
+const oneTerm: Check = (terms, at) =>
+  listAt(terms).length === 1
+    ? []
+    : [invalidField(at, terms, 'must have exactly one node selector term')];
+
 function nodeSelection(emptyNameDetail: string): Check {
   return fields({
     nodeName: untilError(
       textThat((name) => name !== '', emptyNameDetail),
       dnsSubdomain,
     ),
-    nodeSelector,
+    nodeSelector: all(nodeSelector, fields({ nodeSelectorTerms: oneTerm })),
     allNodes: trueIfSet,
     perDeviceNodeSelection: trueIfSet,
   });
@@ -76,7 +81,10 @@ const deviceList = (gates: FeatureGates): Check =>
     const areLarge =
       gates.isEnabled('DRASeparateCounterSlices') &&
       objectsAt(devices).some(
-        ({ taints, consumesCounters }) => !isUnset(taints) || !isUnset(consumesCounters),
+        (each) =>
+          !isUnset(each['taints']) ||
+          !isUnset(each['consumesCounters']) ||
+          attributeValues(each).some(isJsonArray),
       );
     const device = all(
       publishedDevice(gates),
@@ -84,11 +92,6 @@ const deviceList = (gates: FeatureGates): Check =>
     );
     return boundedSet(areLarge ? 64 : 128, device, keyedBy('name'))(devices, `${at}.devices`);
   });
-
-const oneTerm: Check = (terms, at) =>
-  listAt(terms).length === 1
-    ? []
-    : [invalidField(at, terms, 'must have exactly one node selector term')];
 
 const sliceSpec = (gates: FeatureGates): Check =>
   all(
@@ -101,7 +104,6 @@ const sliceSpec = (gates: FeatureGates): Check =>
       }),
     }),
     nodeSelection('must be either unset or set to a non-empty string'),
-    fields({ nodeSelector: fields({ nodeSelectorTerms: oneTerm }) }),
     exactlyOne(
       [...nodeFields, 'perDeviceNodeSelection'],
       'exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required',
@@ -116,6 +118,7 @@ const sliceSpec = (gates: FeatureGates): Check =>
     ),
     deviceList(gates),
     sharedCounters(gates),
+    fields({ skipNodeOperations: skippedOperations }),
   );
 
 /** Describes ResourceSlices. */
@@ -124,7 +127,7 @@ export const resourceSliceKind: GatedKind = (gates) => ({
   kind: 'ResourceSlice',
   returnsDeletedObject: true,
   generationFields: ['spec', 'metadata.generation'],
-  gatedFields: unimplementedSliceFields,
+  gatedFields: laterSliceFields,
   prepare(sent, old, { now }) {
     const kept = dropGatedSliceFields(sent, old, { gates });
     // Kubernetes compares the specs first, so a dropped field begins a new generation too.

@@ -1,6 +1,7 @@
 /** Visiting all containers of a pod spec. */
 import { objectsAt, textAt } from '../../../../machinery/fields';
 import type { Json, JsonObject } from '../../../../machinery/object';
+import { all, each, inside, type Fill } from '../../defaults/fill';
 import { collect, type Check } from '../../validation/check';
 
 /** The fields that hold containers, in the order in which they start. */
@@ -43,4 +44,21 @@ export function everyContainer(check: Check): Check {
 /** The items of a list by their `name`. */
 export function byName(items: readonly JsonObject[]): ReadonlyMap<string, JsonObject> {
   return new Map(items.map((item) => [textAt(item, 'name'), item]));
+}
+
+/** Applies a fill to all containers of a spec. */
+export function inContainers(fill: Fill): Fill {
+  return all(...containerLists.map((list) => each(list, fill)));
+}
+
+/** Applies a fill to all probes and hooks of a spec. */
+export function inHandlers(fill: Fill): Fill {
+  return inContainers(
+    all(
+      inside('livenessProbe', fill),
+      inside('readinessProbe', fill),
+      inside('startupProbe', fill),
+      inside('lifecycle', inside('postStart', fill), inside('preStop', fill)),
+    ),
+  );
 }

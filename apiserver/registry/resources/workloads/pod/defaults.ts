@@ -17,7 +17,7 @@ import {
   without,
   type Fill,
 } from '../../defaults/fill';
-import { containerStatusLists } from './container-lists';
+import { containerStatusLists, inHandlers } from './container-lists';
 import { impliedByPodLimits } from './pod-level-defaults';
 import { pullPolicyOf } from './pull-policy';
 
@@ -210,3 +210,9 @@ export const podDefaults = (gates: FeatureGates): Fill =>
       ...containerStatusLists.map((list) => each(list, statusAmounts)),
     ),
   );
+
+/** A template gets no protocol, so that an upgrade rolls out no new pods. */
+export const probeProtocol: Fill = inside(
+  'spec',
+  inHandlers(inside('httpGet', absent({ protocol: 'HTTP1' }))),
+);

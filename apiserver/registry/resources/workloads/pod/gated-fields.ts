@@ -5,9 +5,7 @@ import { sameJson } from '../../../../machinery/json';
 import type { JsonObject } from '../../../../machinery/object';
 import { all, each, inside, when, without, type Fill } from '../../defaults/fill';
 import { dropping, gated, type GatedFields } from '../../gated-fields';
-import { byName, containerLists, containerStatusLists } from './container-lists';
-
-const inContainers = (drop: Fill): Fill => all(...containerLists.map((list) => each(list, drop)));
+import { byName, containerStatusLists, inContainers, inHandlers } from './container-lists';
 
 const stopSignal = when(
   ({ lifecycle }) => valueAt(lifecycle, 'stopSignal') !== undefined,
@@ -65,16 +63,6 @@ const volumeUsers = each(
   ...(['configMap', 'downwardAPI', 'secret'] as const).map((name) => inside(name, fileUsers)),
   inside('projected', fileUsers, each('sources', inSources)),
 );
-
-const inHandlers = (drop: Fill): Fill =>
-  inContainers(
-    all(
-      inside('livenessProbe', drop),
-      inside('readinessProbe', drop),
-      inside('startupProbe', drop),
-      inside('lifecycle', inside('postStart', drop), inside('preStop', drop)),
-    ),
-  );
 
 const podSpecGates = [
   gated('AtomicWriteVolumeUserFields', volumeUsers),

@@ -7,7 +7,7 @@ import type { GatedKind } from '../../builtin-kind';
 import { dropping } from '../../gated-fields';
 import { column, containerCells, labelsText } from '../../printers/columns';
 import { isNewGeneration } from '../templates';
-import { podDefaults, templateDefaults } from './defaults';
+import { podDefaults, probeProtocol, templateDefaults } from './defaults';
 import { podSpecGatesAt } from './gated-fields';
 import { initialStatus, prepareNewPod, preparePod, preparePodStatus } from './prepare';
 import { podPrinter } from './printer';
@@ -50,12 +50,13 @@ export const podKind: GatedKind = (gates) => ({
   returnsDeletedObject: true,
   ...(gates.isEnabled('PodGeneration') && { generationFields: ['spec'] }),
   defaults: podDefaults(gates),
+  ...(gates.isEnabled('H2CContainerProbe') && { addedDefaults: probeProtocol }),
   initialStatus,
   prepare: (pod, old, context) =>
     old === undefined ? prepareNewPod(pod, context) : preparePod(pod, old, context),
   prepareForStatusUpdate: preparePodStatus,
   validate: (pod, old) => podErrors(gates, pod, old),
-  validateUpdate: podChangeErrors,
+  validateUpdate: (pod, old) => podChangeErrors(gates, pod, old),
   validateStatusUpdate: (pod, old) => podStatusErrors(gates, pod, old),
   warnings: (pod, old) =>
     old === undefined

@@ -1,4 +1,5 @@
 /** What an update may change in a pod (k8s: ValidatePodUpdate). */
+import type { FeatureGates } from '../../../../features';
 import { forbiddenField, invalidField } from '../../../../machinery/field-error';
 import {
   listAt,
@@ -21,16 +22,26 @@ const mutableFields = [
   '`spec.activeDeadlineSeconds`',
   '`spec.tolerations` (only additions to existing tolerations)',
   '`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)',
-].join(',');
+];
 
-export function podChangeErrors(pod: KubernetesObject, old: KubernetesObject): FieldErrors {
+const mutableWhileGated = [
+  '`spec.schedulingGates` (only deletions of existing scheduling gates)',
+  '`spec.nodeSelector` (only additions, and only while the pod has scheduling gates)',
+  '`spec.affinity.nodeAffinity` (only while the pod has scheduling gates)',
+];
+
+export function podChangeErrors(
+  gates: FeatureGates,
+  pod: KubernetesObject,
+  old: KubernetesObject,
+): FieldErrors {
   return [
     ...annotationChangeErrors(pod, old),
-    ...specErrors(objectAt(pod, 'spec'), objectAt(old, 'spec')),
+    ...specErrors(gates, objectAt(pod, 'spec'), objectAt(old, 'spec')),
   ];
 }
 
-function specErrors(spec: JsonObject, before: JsonObject): FieldErrors {
+function specErrors(gates: FeatureGates, spec: JsonObject, before: JsonObject): FieldErrors {
   if (sameJson(spec, before)) return [];
   for (const name of ['containers', 'initContainers']) {
     if (listAt(spec, name).length !== listAt(before, name).length) {
@@ -50,8 +61,10 @@ function specErrors(spec: JsonObject, before: JsonObject): FieldErrors {
     immutablePart(isGated ? withoutNodeSelection(one) : one),
   );
   if (sameJson(now, was)) return errors;
+  const more = gates.isEnabled('GatedFieldsNamedMutable') ? mutableWhileGated : [];
   // Kubernetes appends a diff of its Go structs.
-  const detail = `pod updates may not change fields other than ${mutableFields}\n`;
+  const list = [...mutableFields, ...more].join();
+  const detail = `pod updates may not change fields other than ${list}\n`;
   return [...errors, forbiddenField('spec', detail)];
 }
 

@@ -1,7 +1,7 @@
 /**
  * Reads `cases/*.yaml`. A case creates a minimal object with some changes, may then patch it, and
  * says what the last response holds. Causes and warnings are those of kube-apiserver up to 1.36,
- * and follow the source for 1.37.
+ * and follow the source for later versions.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

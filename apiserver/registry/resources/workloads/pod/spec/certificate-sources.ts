@@ -13,7 +13,7 @@ import {
   text,
   when,
 } from '../../../validation/check';
-import { pathInVolume } from '../../../validation/formats';
+import { fileOwner, pathInVolume } from '../../../validation/formats';
 import {
   bundleNameProblems,
   certificateLifetime,
@@ -49,7 +49,7 @@ export const trustBundleSource = all(
     if (hasSigner) return bySigner(source, at);
     return [requiredField(at, 'either name or signerName must be specified')];
   }),
-  fields({ path: required(pathInVolume) }),
+  fields({ user: fileOwner, path: required(pathInVolume) }),
 );
 
 /** The field `podCertificate`. */
@@ -57,6 +57,7 @@ export const podCertificateSource = all(
   fields({
     signerName: required(signerName),
     userAnnotations: signerAnnotations,
+    user: fileOwner,
     keyType: alwaysOneOf('RSA3072', 'RSA4096', 'ECDSAP256', 'ECDSAP384', 'ECDSAP521', 'ED25519'),
   }),
   certificateLifetime,

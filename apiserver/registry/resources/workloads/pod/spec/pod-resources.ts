@@ -1,4 +1,5 @@
 /** Pod-level resources, which must cover those of the containers (k8s: validatePodResources). */
+import type { FeatureGates } from '../../../../../features';
 import { amountsAt, amountsOfContainers } from '../../../../../machinery/amounts';
 import {
   forbiddenField,
@@ -14,6 +15,7 @@ import {
   fields,
   forbidden,
   object,
+  type Check,
   type FieldErrors,
 } from '../../../validation/check';
 import {
@@ -42,18 +44,27 @@ const requirements = all(
 );
 
 /** Checks a pod spec's own `resources`. */
-export const podResources = object((spec, at) => {
-  if (spec['resources'] === undefined) return [];
-  const path = `${at}.resources`;
-  if (isWindows(spec)) return [forbiddenField(path, 'may not be set for a windows pod')];
-  return [
-    ...requirements(spec['resources'], path),
-    ...claimReferenceErrors(spec, at, podClaimsOf(spec)),
-    ...aggregateErrors(spec, 'requests', path),
-    ...aggregateErrors(spec, 'limits', path),
-    ...containerLimitErrors(spec, path),
-  ];
-});
+export const podResources = (gates: FeatureGates): Check =>
+  object((spec, at) => {
+    if (spec['resources'] === undefined) return [];
+    const path = `${at}.resources`;
+    if (isWindows(spec)) return [forbiddenField(path, 'may not be set for a windows pod')];
+    return [
+      ...requirements(spec['resources'], path),
+      ...claimReferenceErrors(spec, at, podClaimsOf(spec)),
+      ...aggregateErrors(spec, 'requests', path),
+      ...aggregateErrors(spec, 'limits', path),
+      // The path is as odd in Kubernetes.
+      ...limitErrors(spec, 'containers', (i, name) => `${path}.containers[${i}][${name}].limits`),
+      ...(gates.isEnabled('PodLevelResourcesFixInitContainerLimits')
+        ? limitErrors(
+            spec,
+            'initContainers',
+            (i, name) => `${at}.initContainers[${i}].resources.limits[${name}]`,
+          )
+        : []),
+    ];
+  });
 
 function aggregateErrors(spec: JsonObject, list: 'requests' | 'limits', at: string): FieldErrors {
   const amounts = amountsAt(spec, 'resources', list);
@@ -67,17 +78,18 @@ function aggregateErrors(spec: JsonObject, list: 'requests' | 'limits', at: stri
   });
 }
 
-function containerLimitErrors(spec: JsonObject, at: string): FieldErrors {
+function limitErrors(
+  spec: JsonObject,
+  list: 'containers' | 'initContainers',
+  pathOf: (index: number, resource: string) => string,
+): FieldErrors {
   const limits = amountsAt(spec, 'resources', 'limits');
-  return collect(listAt(spec, 'containers'), (container, i) =>
+  return collect(listAt(spec, list), (container, i) =>
     collect([...amountsAt(container, 'resources', 'limits')], ([name, limit]) => {
       const most = limits.get(name);
       if (most === undefined || limit.nanos <= most.nanos) return [];
       const detail = `must be less than or equal to pod limits of ${formatQuantity(most)}`;
-      // The path is as odd in Kubernetes.
-      return [
-        invalidField(`${at}.containers[${i}][${name}].limits`, formatQuantity(limit), detail),
-      ];
+      return [invalidField(pathOf(i, name), formatQuantity(limit), detail)];
     }),
   );
 }

@@ -44,6 +44,7 @@ import { perOptions, type PodOptions } from './options';
 import { podResources } from './pod-resources';
 import { podClaimErrors, podClaimsOf } from './resource-claims';
 import { podSecurity, userNamespace } from './security';
+import { stopSignals } from './stop-signals';
 import { checkVolumes } from './volumes';
 
 function atMost(
@@ -113,17 +114,20 @@ const hostNetworkPort = when(
   }),
 );
 
-const beforeSecurity = all(
-  podResources,
-  when(
-    ({ hostNetwork }) => hostNetwork === true,
-    fields({ containers: each(fields({ ports: each(hostNetworkPort) })) }),
+const beforeSecurity = perOptions(({ gates }) =>
+  all(
+    stopSignals,
+    podResources(gates),
+    when(
+      ({ hostNetwork }) => hostNetwork === true,
+      fields({ containers: each(fields({ ports: each(hostNetworkPort) })) }),
+    ),
+    fields({
+      restartPolicy: required(oneOf('Always', 'OnFailure', 'Never')),
+      dnsPolicy: required(oneOf('ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None')),
+      nodeSelector: nodeLabels,
+    }),
   ),
-  fields({
-    restartPolicy: required(oneOf('Always', 'OnFailure', 'Never')),
-    dnsPolicy: required(oneOf('ClusterFirstWithHostNet', 'ClusterFirst', 'Default', 'None')),
-    nodeSelector: nodeLabels,
-  }),
 );
 
 const afterSecurity = perOptions(({ gates }) =>
@@ -141,6 +145,7 @@ const afterSecurity = perOptions(({ gates }) =>
     excludesHostnameOverride('hostNetwork'),
     fields({
       hostnameOverride: optional(all(maxBytes(64), dnsSubdomain)),
+      podNetwork: forbiddenIfSet('the NetworkIsolatedPods feature gate is disabled'),
       serviceAccountName: dnsSubdomain,
       nodeName: dnsSubdomain,
       activeDeadlineSeconds: deadlineSeconds,
@@ -172,6 +177,6 @@ export function podSpecErrors(
     ...volumes.errors,
     ...podClaimErrors(spec, at, pod),
     ...containerErrors({ options, spec, volumes: volumes.valid, claims: podClaimsOf(spec) }, at),
-    ...all(beforeSecurity, podSecurity(options), afterSecurity(options))(spec, at),
+    ...all(beforeSecurity(options), podSecurity(options), afterSecurity(options))(spec, at),
   ]);
 }

@@ -16,24 +16,42 @@ import {
   oneOf,
   optional,
   required,
+  untilError,
+  when,
   type Check,
   type FieldErrors,
 } from '../../../validation/check';
 import { headerName, portNumberOrName } from '../../../validation/formats';
 
+/** HTTP/2 is spoken only without TLS, and only to the pod itself. */
+const cleartextHttp2 = when(
+  ({ protocol }) => protocol === 'HTTP2',
+  untilError(
+    when(
+      ({ scheme }) => scheme !== 'HTTP',
+      fields({ protocol: invalidIfSet('is only supported with HTTP (H2C)') }),
+    ),
+    fields({ host: invalidIfSet('must be empty when `protocol` is "HTTP2"') }),
+  ),
+);
+
 const actions: readonly (readonly [name: string, check: Check])[] = [
   ['exec', fields({ command: required() })],
   [
     'httpGet',
-    fields({
-      path: required(),
-      port: portNumberOrName,
-      scheme: oneOf('HTTP', 'HTTPS'),
-      httpHeaders: eachUnindexed(misplaced('name', headerName)),
-    }),
+    all(
+      fields({
+        path: required(),
+        port: portNumberOrName,
+        scheme: oneOf('HTTP', 'HTTPS'),
+        httpHeaders: eachUnindexed(misplaced('name', headerName)),
+        protocol: oneOf('HTTP1', 'HTTP2'),
+      }),
+      cleartextHttp2,
+    ),
   ],
   ['tcpSocket', fields({ port: portNumberOrName })],
-  ['grpc', fields({ port: portNumberOrName })],
+  ['grpc', fields({ port: portNumberOrName, mode: oneOf('Plaintext', 'TLS') })],
   // Its limit depends on the pod: see sleepErrors.
   ['sleep', all()],
 ];

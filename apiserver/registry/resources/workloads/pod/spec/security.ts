@@ -43,7 +43,14 @@ function localProfile(subject: string, check: Check): Check {
   return object((profile, at) => (profile['type'] === 'Localhost' ? local : other)(profile, at));
 }
 
-const seccompProfile = all(profileType('seccompProfile'), localProfile('seccomp', descendingPath));
+const seccompProfile = all(
+  profileType('seccompProfile'),
+  localProfile('seccomp', descendingPath),
+  when(
+    ({ type }) => type !== 'OCI',
+    fields({ oci: invalidIfSet('may only be specified when `type` is "OCI"') }),
+  ),
+);
 
 const appArmorName = required(
   all(

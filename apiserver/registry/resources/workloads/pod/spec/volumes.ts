@@ -32,6 +32,7 @@ import {
   dnsLabel,
   dnsSubdomain,
   fileMode,
+  fileOwner,
   pathInVolume,
 } from '../../../validation/formats';
 import { amountOf } from '../../../validation/quantities';
@@ -45,7 +46,9 @@ import { templateMetadata } from '../../template-metadata';
 import { certificatePaths, podCertificateSource, trustBundleSource } from './certificate-sources';
 import { containerResourceReference, fieldReference } from './downward-api';
 
-const keysToPaths = each(fields({ key: required(), path: required(pathInVolume), mode: fileMode }));
+const keysToPaths = each(
+  fields({ key: required(), path: required(pathInVolume), mode: fileMode, user: fileOwner }),
+);
 
 const fileField = fields({
   fieldRef: fieldReference(
@@ -74,7 +77,11 @@ const fileContent = object((file, at) => {
 const downwardFiles = misplaced(
   'items',
   eachUnindexed(
-    all(fields({ path: required(pathInVolume) }), fileContent, fields({ mode: fileMode })),
+    all(
+      fields({ path: required(pathInVolume) }),
+      fileContent,
+      fields({ mode: fileMode, user: fileOwner }),
+    ),
   ),
 );
 
@@ -88,6 +95,7 @@ const projection = all(
         number((found) => found >= 600, 'may not specify a duration less than 10 minutes'),
         number((found) => found <= 2 ** 32, 'may not specify a duration larger than 2^32 seconds'),
       ),
+      user: fileOwner,
     }),
     clusterTrustBundle: trustBundleSource,
     podCertificate: podCertificateSource,
@@ -123,14 +131,24 @@ const sizeLimit = optional((value, at) =>
     : [],
 );
 
+const directoryMode = number(
+  (mode) => mode >= 0 && mode <= 0o1777,
+  'must be a number between 0 and 01777 (octal), both inclusive',
+);
+
 /** Checks a volume's source. The order is the one in which Kubernetes looks for it. */
 const source = oneSource({
-  emptyDir: fields({ sizeLimit }),
+  emptyDir: fields({ sizeLimit, mode: directoryMode }),
   hostPath: commonSources.hostPath,
   gitRepo: fields({ repository: required(), directory: descendingPath }),
   gcePersistentDisk: commonSources.gcePersistentDisk,
   awsElasticBlockStore: commonSources.awsElasticBlockStore,
-  secret: fields({ secretName: required(), defaultMode: fileMode, items: keysToPaths }),
+  secret: fields({
+    secretName: required(),
+    defaultMode: fileMode,
+    defaultUser: fileOwner,
+    items: keysToPaths,
+  }),
   nfs: commonSources.nfs,
   iscsi: commonSources.iscsi,
   glusterfs: commonSources.glusterfs,
@@ -140,10 +158,15 @@ const source = oneSource({
   cinder: commonSources.cinder,
   cephfs: commonSources.cephfs,
   quobyte: commonSources.quobyte,
-  downwardAPI: all(fields({ defaultMode: fileMode }), downwardFiles),
+  downwardAPI: all(fields({ defaultMode: fileMode, defaultUser: fileOwner }), downwardFiles),
   fc: commonSources.fc,
   flexVolume: commonSources.flexVolume,
-  configMap: fields({ name: required(), defaultMode: fileMode, items: keysToPaths }),
+  configMap: fields({
+    name: required(),
+    defaultMode: fileMode,
+    defaultUser: fileOwner,
+    items: keysToPaths,
+  }),
   azureFile: commonSources.azureFile,
   vsphereVolume: commonSources.vsphereVolume,
   photonPersistentDisk: commonSources.photonPersistentDisk,
@@ -151,7 +174,7 @@ const source = oneSource({
   azureDisk: commonSources.azureDisk,
   storageos: commonSources.storageos,
   projected: all(
-    fields({ defaultMode: fileMode, sources: each(projection) }),
+    fields({ defaultMode: fileMode, defaultUser: fileOwner, sources: each(projection) }),
     distinctProjectedPaths,
     misplaced('sources', eachUnindexed(tokenPath)),
   ),

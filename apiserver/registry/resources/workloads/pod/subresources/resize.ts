@@ -26,6 +26,7 @@ import { withPodLevelDefaults } from '../pod-level-defaults';
 import { keepingPodResources } from '../prepare';
 import { qualityOfService } from '../quality-of-service';
 import { isWindows } from '../spec/operating-system';
+import { volumeResizeErrors } from './volume-resize';
 
 type Errors = readonly FieldError[];
 type Containers = readonly JsonObject[];
@@ -55,7 +56,15 @@ function withNewResources(
   const lists = LISTS.filter((name) => before[name] !== undefined || spec[name] !== undefined);
   const containers = lists.map((name) => [name, resized(objectsAt(spec, name), before, name)]);
   const { resources } = gates.isEnabled('InPlacePodLevelResourcesVerticalScaling') ? spec : before;
-  const changed = { ...before, resources, ...(Object.fromEntries(containers) as JsonObject) };
+  const { volumes } = gates.isEnabled('InPlacePodVerticalScalingMemoryBackedVolumes')
+    ? spec
+    : before;
+  const changed = {
+    ...before,
+    resources,
+    volumes,
+    ...(Object.fromEntries(containers) as JsonObject),
+  };
   return { ...withIdentityOf(old, object), spec: withPodLevelDefaults(changed, gates) };
 }
 
@@ -92,14 +101,18 @@ function resizeErrors(gates: FeatureGates, pod: KubernetesObject, old: Kubernete
   const shown = textAt(pod, 'status', 'qosClass');
   const errors = [
     ...(qualityOfService(pod, gates) === qosClass ? [] : [invalidField('spec', shown, detail)]),
-    ...(canNodeResize(old)
+    ...(gates.isEnabled('EveryNodeResizes') || canNodeResize(old)
       ? []
       : [forbiddenField('spec', 'Pod running on node without support for resize')]),
     ...podLevelErrors(spec, before),
   ];
   const others = LISTS.flatMap((name) => orderErrors(spec, before, name));
   if (others.length > 0) return [...errors, ...others];
-  return [...errors, ...LISTS.flatMap((list) => containerChangeErrors(gates, spec, before, list))];
+  return [
+    ...errors,
+    ...LISTS.flatMap((list) => containerChangeErrors(gates, spec, before, list)),
+    ...volumeResizeErrors(spec, before),
+  ];
 }
 
 /** A kubelet that supports resizing reports the resources of its running containers. */
