@@ -335,7 +335,7 @@ function openStorages(
 ): Storages {
   const { clock, logger } = options;
   const { kv, keyPrefix, types } = facts;
-  // An older version has the default one's storage, also for the resources that it does not serve.
+  // An older version has the stored form's storage, also for the resources that it does not serve.
   const stored = types.stored === undefined ? facts.definitions : builtinResources(types.stored);
   const forStorage = storageMetrics(facts.metrics);
   const storages = new Storages(stored, {

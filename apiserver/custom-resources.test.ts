@@ -45,7 +45,7 @@ t.test('an established custom resource is served and described (K57, K60, K89, T
   const api = await startTestApi(t, { controllers: CONTROLLER_NAMES });
   const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
   const before = await api.get('/apis', { accept });
-  t.equal((await api.get(WIDGETS)).text, '404 page not found\n');
+  t.match((await api.get(WIDGETS)).json, { code: 404, message: '404 page not found' });
   const columns = [{ name: 'N', type: 'integer', jsonPath: '.spec.n' }];
   await define(api, widgets([{ ...V1, additionalPrinterColumns: columns }]));
 

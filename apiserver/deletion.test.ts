@@ -22,7 +22,7 @@ t.test(
     t.same(deleted.json, {
       kind: 'Status',
       apiVersion: 'v1',
-      metadata: {},
+      metadata: { resourceVersion: String(await api.kv.currentRevision()) },
       status: 'Success',
       details: { name: 'a', kind: 'configmaps', uid: json.metadata.uid },
     });
@@ -115,12 +115,10 @@ t.test('the finalizer round trip ends in one DELETED (K48, T15)', async (t) => {
   t.match(revived.json.metadata, { deletionTimestamp: /Z$/ }, 'there is no way back');
   const last = await api.patch(`${CM}/a`, 'merge', { metadata: { finalizers: null } });
   t.equal(last.status, 200);
-  t.equal(last.json.metadata.resourceVersion, marked.json.metadata.resourceVersion);
   const deleted = await next();
   t.match(deleted, { type: 'DELETED', object: { metadata: { name: 'a' } } });
-  t.ok(
-    Number(deleted.object.metadata.resourceVersion) > Number(last.json.metadata.resourceVersion),
-  );
+  t.equal(deleted.object.metadata.resourceVersion, last.json.metadata.resourceVersion);
+  t.ok(Number(last.json.metadata.resourceVersion) > Number(marked.json.metadata.resourceVersion));
   t.equal((await api.get(`${CM}/a`)).status, 404);
   await close();
 });

@@ -1,4 +1,4 @@
-/** The version after the default one: its own kinds, and its servers beside the default's. */
+/** The latest version: its own kinds, and its servers beside or after those of earlier ones. */
 import { webcrypto } from 'node:crypto';
 import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';
@@ -8,13 +8,13 @@ import type { Revision } from '../store';
 import type { AdmissionPlugin } from './admission';
 import { versionKey } from './cluster-version';
 import { versionWithSpec, widgetDefinition } from './crd/schema/test-support/definitions';
-import { gateProblem, parseKubernetesVersion } from './features';
+import { gateProblem, LATEST_KUBERNETES_VERSION, parseKubernetesVersion } from './features';
 import { forbidden } from './machinery/status';
 import { formatTime } from './machinery/time';
 import { as, grant, startGuarded } from './test-support/guarded-api';
 import { MASTER, startTestApi, TestApi } from './test-support/test-api';
 
-const kubernetesVersion = '1.37';
+const kubernetesVersion = LATEST_KUBERNETES_VERSION;
 const CERTIFICATES = '/apis/certificates.k8s.io/v1';
 const CRDS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const MIGRATIONS = '/apis/storagemigration.k8s.io/v1/storageversionmigrations';
@@ -68,6 +68,29 @@ for (const olderVersion of ['1.35', '1.36']) {
     await older.until(async () => (await older.get('/readyz/kubernetes-version')).status === 500);
     t.ok(await isKeptBy('second'));
     t.notMatch((await older.get('/api/v1/nodes')).text, '"runningInUserNamespace"');
+
+    const pod = '/api/v1/namespaces/default/pods/p';
+    const containers = [{ name: 'c', image: 'i', livenessProbe: { httpGet: { port: 1 } } }];
+    const manifest = {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'p' },
+      spec: { containers },
+    };
+    await older.apply(pod, 'a', manifest);
+    for (const api of [newer, older, newer]) {
+      const writes = [
+        await api.apply(pod, 'a', manifest),
+        await api.put(pod, (await api.get(pod)).json),
+      ];
+      t.same(
+        writes.map(({ json }) => json.metadata.generation),
+        [1, 1],
+        'nor of a Pod',
+      );
+    }
+    t.match((await newer.get(pod)).text, '"protocol":"HTTP1"');
+
     for (const path of ['/apis', '/openapi/v2', '/openapi/v3/apis/storagemigration.k8s.io/v1']) {
       const responses = [await older.get(path), await newer.get(path)];
       t.same(

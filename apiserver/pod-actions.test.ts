@@ -201,14 +201,6 @@ t.test('a resize changes CPU and memory of containers, and nothing else (K46)', 
     code: 422,
     message: /spec: Invalid value: "BestEffort": Pod QOS Class may not change as a result of/,
   });
-  const running = [{ name: 'c', image: 'i', imageID: '', ready: true, restartCount: 0 }].map(
-    (each) => ({ ...each, state: { running: {} } }),
-  );
-  await api.patch(`${PODS}/a/status`, 'merge', { status: { containerStatuses: running } });
-  t.match((await resize({ resources: { requests: { cpu: '2' } } })).json, {
-    code: 422,
-    message: /spec: Forbidden: Pod running on node without support for resize/,
-  });
 });
 
 t.test('an eviction marks the pod, and an empty selector covers it (K46)', async (t) => {

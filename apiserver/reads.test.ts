@@ -258,10 +258,9 @@ t.test('names with colons and percent-encoding, trailing slash (K26, T24)', asyn
 t.test('unknown paths and wrong methods (K28)', async (t) => {
   const api = await startTestApi(t);
   for (const url of ['/nothing', '/apis/no.group/v1/things']) {
-    const { status, text, headers } = await api.get(url);
+    const { status, json } = await api.get(url);
     t.equal(status, 404, url);
-    t.equal(text, '404 page not found\n');
-    t.match(headers['content-type'], 'text/plain');
+    t.match(json, { kind: 'Status', reason: 'NotFound', message: '404 page not found' });
   }
   const unknown = await api.get('/api/v1/things');
   t.match(unknown.json, {

@@ -11,7 +11,9 @@ const LABEL = { metadata: { labels: { a: 'b' } } };
 /** Returns the path of a new namespace. */
 async function namespaceIn(api: TestApi, name: string): Promise<string> {
   await make(api, '/api/v1/namespaces', { metadata: { name } });
-  return `/api/v1/namespaces/${name}`;
+  const path = `/api/v1/namespaces/${name}`;
+  await make(api, `${path}/serviceaccounts`, { metadata: { name: 'default' } });
+  return path;
 }
 
 /** For each write, whether its Status has the store's revision; undefined if it has none. */
@@ -62,15 +64,22 @@ async function writesBeyondLimits(api: TestApi): Promise<number[]> {
 /** Whether a CRD is established once it no longer asks for another one's short name. */
 async function isEstablishedAfterConflict(api: TestApi): Promise<boolean> {
   const widgets = widgetDefinition([versionWithSpec({ type: 'object' })]);
-  for (const [plural, kind] of Object.entries({ firsts: 'First', seconds: 'Second' })) {
-    const spec = { ...(widgets['spec'] as object), names: { plural, kind, shortNames: ['s'] } };
-    await make(api, CRDS, { metadata: { name: `${plural}.example.com` }, spec });
-    await api.server.idle();
-  }
-  const url = `${CRDS}/seconds.example.com`;
-  await api.patch(url, 'merge', { spec: { names: { shortNames: null } } });
-  await api.server.idle();
-  return (await api.get(url)).text.includes('"InitialNamesAccepted"');
+  const shows = async (plural: string, reason: string) =>
+    (await api.get(`${CRDS}/${plural}.example.com`)).text.includes(`"${reason}"`);
+  const define = async (kind: string, shortName: string, reason: string) => {
+    const plural = `${kind.toLowerCase()}s`;
+    const names = { plural, kind, shortNames: [shortName] };
+    const spec = { ...(widgets['spec'] as object), names };
+    await api.post(CRDS, { metadata: { name: `${plural}.example.com` }, spec });
+    await api.until(() => shows(plural, reason));
+  };
+  await define('First', 'a', 'InitialNamesAccepted');
+  await define('Second', 'a', 'ShortNamesConflict');
+  const withoutShortName = { spec: { names: { shortNames: null } } };
+  await api.patch(`${CRDS}/seconds.example.com`, 'merge', withoutShortName);
+  // The controller takes definitions in order, so it is past the change after the next one.
+  await define('Third', 'b', 'InitialNamesAccepted');
+  return shows('seconds', 'InitialNamesAccepted');
 }
 
 /** The code for a Pod with its own memory, under a quota for CPU. */
@@ -98,6 +107,26 @@ for (const kubernetesVersion of ['1.37', '1.38']) {
     t.equal(await isEstablishedAfterConflict(api), isNew);
     t.equal(await podBesideQuota(api), isNew ? 403 : 201);
 
+    const annotations = { 'kubernetes.io/enforce-mountable-secrets': 'true' };
+    const at = await namespaceIn(api, 'secrets');
+    await make(api, `${at}/serviceaccounts`, { metadata: { name: 'a', annotations } });
+    const mount = (source: object) =>
+      api.post(
+        `${at}/pods?dryRun=All`,
+        pod('a', {}, { serviceAccountName: 'a', volumes: [{ name: 'v', ...source }] }),
+      );
+    const plain = await mount({ secret: { secretName: 's' } });
+    t.match(plain.json.message, isNew ? /reference them$/ : /does not reference that secret$/);
+    const projected = await mount({ projected: { sources: [{ secret: { name: 's' } }] } });
+    t.equal(projected.status, isNew ? 403 : 201);
+
+    const maps = `${at}/configmaps`;
+    await make(api, maps, { metadata: { name: 'a', finalizers: ['a.b/c'] } });
+    const marked = await api.delete(`${maps}/a`);
+    const last = await api.patch(`${maps}/a`, 'merge', { metadata: { finalizers: null } });
+    const isRaised = last.json.metadata.resourceVersion !== marked.json.metadata.resourceVersion;
+    t.equal(isRaised, isNew, 'removing the last finalizer shows the revision of the deletion');
+
     const { status, headers } = await api.get('/apis/no.group/v1/things');
     t.match([status, headers['content-type']], [404, isNew ? 'application/json' : 'text/plain']);
 
@@ -105,6 +134,7 @@ for (const kubernetesVersion of ['1.37', '1.38']) {
     await make(api, pods, pod('a'));
     const metadata = { name: 'a', labels: { '!': '' } };
     const bound = await api.post(`${pods}/a/binding`, { metadata, target: { name: 'n' } });
-    t.equal(bound.text.includes('metadata.labels'), isNew, "a Binding's labels are checked");
+    const isOwnError = bound.status === 500 && bound.text.includes('metadata.labels');
+    t.equal(isOwnError, isNew, "a Binding's labels are checked before the Pod is read");
   });
 }

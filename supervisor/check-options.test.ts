@@ -201,7 +201,7 @@ t.test('while the store is down, /version is what the data directory last saw', 
   const dataDir = t.testdir();
   writeClusterFile(dataPaths(dataDir), { clusterId: 'a'.repeat(16), members: [], storage: 'etcd' });
   const { signal } = new AbortController();
-  const create = ({ kubernetesVersion = '1.36' }: FeatureSettings) =>
+  const create = ({ kubernetesVersion = '1.38' }: FeatureSettings) =>
     ({ handle: () => Promise.resolve(kubernetesVersion), close: () => Promise.resolve() }) as never;
   /** The answers before and after the store responds. */
   const start = async (stored: string, options: object = {}) => {
@@ -224,7 +224,7 @@ t.test('while the store is down, /version is what the data directory last saw', 
   }
   t.same(await start('1.36'), ['1.32', '1.36'], 'the store decides');
   t.same(await start('1.36'), ['1.36', '1.36']);
-  t.same(await start('1.37'), ['1.36', '1.37'], 'also above the default');
+  t.same(await start('1.37'), ['1.36', '1.37'], 'also a later one');
   writeFileSync(dataPaths(dataDir).cluster, '{');
   t.same(await start('1.34'), [503, '1.34'], 'an unusable file does not stop the server');
 });
@@ -245,7 +245,7 @@ t.test('the last version follows other writers, and is saved only by the owner',
 });
 
 t.test('a server is built again only for gates or a stored version', async (t) => {
-  const kv = storeAt('1.36');
+  const kv = storeAt('1.38');
   const { signal } = new AbortController();
   const store = { kv, signal, clock: new RealClock(), logger: nullLogger };
   for (const [featureGates, expected] of [

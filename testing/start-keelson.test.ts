@@ -131,7 +131,7 @@ t.test('the Kubernetes version can be chosen, but not as a number', async (t) =>
   const older = await startKeelson({ kubernetesVersion: 'v1.33.x' });
   t.teardown(() => older.stop());
   t.has(await (await older.fetch('/version')).json(), { gitVersion: 'v1.33.0+keelson' });
-  t.has(await (await k.fetch('/version')).json(), { minor: '36' });
+  t.has(await (await k.fetch('/version')).json(), { minor: '38' });
   await t.rejects(startKeelson({ kubernetesVersion: 1.3 as never }), /must be a non-empty string/);
   await t.rejects(startKeelson({ kubernetesVersion: '1.30' }), /"1.30"; the known ones are 1.32, /);
   await t.rejects(startKeelson({ featureGates: { Warp: true } }), /feature gate Warp is not one/);

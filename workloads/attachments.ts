@@ -76,5 +76,5 @@ export function volumeNameOf({ spec }: VolumeAttachment): string {
 
 /** Whether a Pod on the attachment's Node can mount the volume. */
 export function isAttached({ metadata, status }: VolumeAttachment): boolean {
-  return status.attached && metadata.deletionTimestamp === undefined;
+  return status.attached === true && metadata.deletionTimestamp === undefined;
 }

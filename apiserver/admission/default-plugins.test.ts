@@ -92,7 +92,12 @@ t.test('a pod mounts its token, unless it or its account opts out', async (t) =>
   t.match(await create({}), { kind: 'Pod', spec: { volumes: undefined } });
   t.ok(valueAt(await create({ automountServiceAccountToken: true }), 'spec', 'volumes'));
   const volumes = [{ name: 'v', secret: { secretName: 's' } }];
-  t.match(await create({ volumes }), { code: 403, message: /does not reference that secret$/ });
+  const projected = [{ name: 'v', projected: { sources: [{ secret: { name: 's' } }] } }];
+  for (const each of [volumes, projected])
+    t.match(await create({ volumes: each }), {
+      code: 403,
+      message: /secrets \["s"\] which are not/,
+    });
   const mirror = pod('m', { volumes }, { annotations: { 'kubernetes.io/config.mirror': 'x' } });
   t.match(await send('POST', PODS, mirror), { message: /mirror pod may not reference secrets$/ });
 });

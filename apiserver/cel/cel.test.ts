@@ -150,8 +150,8 @@ t.test('the function libraries of Kubernetes', (t) => {
 t.test('an invalid expression is rejected at compile time, with its position', (t) => {
   const cases: readonly [string, string][] = [
     ['self.x == 1', "undefined field 'x'"],
-    ['other', "undeclared reference to 'other' (in container '')"],
-    ['self.s.foo()', "undeclared reference to 'foo' (in container '')"],
+    ['other', "undeclared reference to 'other'"],
+    ['self.s.foo()', "undeclared reference to 'foo'"],
     ["self.n == 'a'", "found no matching overload for '_==_' applied to '(int, string)'"],
     ['self.n + 1.5 > 2.0', "found no matching overload for '_+_' applied to '(int, double)'"],
     ['self.s.matches(1)', "found no matching overload for 'matches' applied to 'string.(int)'"],

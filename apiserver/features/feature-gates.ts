@@ -49,7 +49,7 @@ export interface FeatureGates {
 /** The Kubernetes version and the feature gates that a user chooses. */
 export interface FeatureSettings {
   /**
-   * The version to serve, such as `1.34`, `1.34.x`, `v1.34.3+k3s1` or `latest`. Default: `1.36`.
+   * The version to serve, such as `1.34`, `1.34.x`, `v1.34.3+k3s1` or `latest`. Default: `1.38`.
    */
   readonly kubernetesVersion?: string | undefined;
   /** The gates that differ from that version's defaults. */

@@ -15,7 +15,7 @@ export const KUBERNETES_VERSIONS = [
 export type KubernetesVersion = (typeof KUBERNETES_VERSIONS)[number];
 
 /** What a server serves unless it is told otherwise. */
-export const DEFAULT_KUBERNETES_VERSION: KubernetesVersion = '1.36';
+export const DEFAULT_KUBERNETES_VERSION: KubernetesVersion = '1.38';
 
 /** What `latest` means. It may be after the default. */
 export const LATEST_KUBERNETES_VERSION = KUBERNETES_VERSIONS.reduce((_, later) => later);

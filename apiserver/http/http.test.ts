@@ -185,7 +185,7 @@ t.test('/statusz and /flagz are text, or an object if its kind is requested', as
   t.match((await api.get('/flagz', { accept: 'application/json, */*' })).text, /^listen=127/m);
   t.match((await api.get('/statusz', as('Statusz'))).json, {
     apiVersion: 'config.k8s.io/v1beta1',
-    emulationVersion: '1.36',
+    emulationVersion: '1.38',
     uptimeSeconds: 0,
   });
   t.match((await api.get('/flagz', as('Flagz'))).json, { flags: { listen: '127.0.0.1:6443' } });

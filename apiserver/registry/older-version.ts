@@ -1,6 +1,6 @@
 /**
  * A server reads and writes objects through this conversion, so that the rest of it knows only its
- * own types. They differ from the stored ones before the default version, whose form is stored, and
+ * own types. They differ from the stored ones before 1.36, whose form those versions store, and
  * in any version once a later server shares the store.
  */
 import { withNewerFields, withoutNewerFields, type MergeType } from '../apply';

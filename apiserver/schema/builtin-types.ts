@@ -5,7 +5,6 @@
  */
 import { assert } from '../../base/assert';
 import {
-  DEFAULT_KUBERNETES_VERSION,
   featureGatesOf,
   isAtLeast,
   type FeatureGate,
@@ -98,7 +97,7 @@ export interface BuiltinTypes {
   /** `1.36` */
   readonly kubernetesVersion: string;
   readonly gates: FeatureGates;
-  /** The default version's types, in which objects are stored. Set only for an earlier version. */
+  /** The types of 1.36, in which an earlier version stores objects. Set only for such a one. */
   readonly stored: BuiltinTypes | undefined;
   readonly resources: readonly BuiltinResource[];
   readonly openapi: readonly BuiltinOpenapiDocument[];
@@ -111,6 +110,9 @@ export interface BuiltinTypes {
   /** The definition of a kind that a resource or subresource serves. */
   schemaName(kind: GroupVersionKind): string | undefined;
 }
+
+/** Earlier versions store objects in this one's form. Stored data depends on it. */
+const OLDEST_STORED_FORM: KubernetesVersion = '1.36';
 
 /** Format number that generator and server must agree on. */
 export const builtinTypesFormat = 3;
@@ -151,11 +153,11 @@ function typesOf(
   const byDefinition = new Map<string, StructType>();
   const byKind = new Map(Object.entries(file.subresourceSchemas));
   for (const each of resources) byKind.set(kindKey(each), each.schema);
-  const isOlder = other !== undefined && !isAtLeast(other, DEFAULT_KUBERNETES_VERSION);
+  const isOlder = other !== undefined && !isAtLeast(other, OLDEST_STORED_FORM);
   return {
     kubernetesVersion: file.kubernetesVersion,
     gates,
-    stored: isOlder ? typesOf(source, gates) : undefined,
+    stored: isOlder ? typesOf(source, gates, OLDEST_STORED_FORM) : undefined,
     resources,
     openapi: file.openapi,
     definition: (name) => loadSchemas().definitions[name],

@@ -60,7 +60,7 @@ t.test('a Kubernetes version is read as it was typed', (t) => {
     t.equal(versionOf(text), '1.33', text);
   }
   t.equal(readScenario(FILE, {}, { kubernetesVersion: '1.32' }).features.kubernetesVersion, '1.32');
-  t.equal(versionOf(''), '1.36');
+  t.equal(versionOf(''), '1.38');
   t.throws(() => versionOf('1.30'), /s.yaml:3: .* version "1.30"; the known ones are 1.32, /);
   t.throws(() => versionOf('1.330'), /unknown Kubernetes version "1.330"/);
   t.throws(() => versionOf('1.33\nfeatureGates:\n  Warp: true'), /s.yaml:5: featureGates.Warp: /);

@@ -31,7 +31,7 @@ const clock = Object.assign(new RealClock(), { wallMs: () => Date.parse('2030-05
 const context = { clock, random: new SeededRandom('memory'), logger: nullLogger };
 const UID = /"uid":"[^"]*"/g;
 
-for (const kubernetesVersion of ['1.32', '1.36'] as const) {
+for (const kubernetesVersion of ['1.32', '1.38'] as const) {
   t.test(
     `the image of ${kubernetesVersion} equals a real bootstrap, with new uids and no credentials`,
     async (t) => {

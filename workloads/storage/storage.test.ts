@@ -49,7 +49,7 @@ t.test('the default class provisions, expands and deletes a volume', async (t) =
   await settled(sim.client.patch(CLAIMS, named('data'), { spec: sized('5Gi') }));
   t.has((await claimOf('data'))?.status, {
     capacity: { storage: '2Gi' },
-    conditions: [{ type: 'FileSystemResizePending' }],
+    conditions: [{ type: 'Unused' }, { type: 'FileSystemResizePending' }],
     allocatedResourceStatuses: { storage: 'NodeResizePending' },
   });
   await sim.run('user', using('data'));
@@ -58,7 +58,12 @@ t.test('the default class provisions, expands and deletes a volume', async (t) =
     const capacity = { storage };
     const allocatedResources = { storage };
     const status = { phase: 'Bound', accessModes, capacity, allocatedResources };
-    t.same((await claimOf('data'))?.status, status, 'a mounted file system grows');
+    const { conditions = [], ...rest } = (await claimOf('data'))!.status;
+    t.same(rest, status, 'a mounted file system grows');
+    t.same(
+      conditions.map(({ type }) => type),
+      ['Unused'],
+    );
   }
   await remove('user');
   t.has(await sim.client.get(VOLUMES, volume), {
@@ -235,16 +240,16 @@ t.test('offline, block and foreign volumes expand in their own ways', async (t) 
   await addClaim('cold', { storageClassName: 'offline' });
   await sim.run('broker', using('cold'));
   await change('cold', sized('3Gi'));
-  t.same(await conditions('cold'), ['Resizing']);
+  t.same(await conditions('cold'), ['Unused', 'Resizing']);
   t.match(await lastEvent('cold'), /^VolumeResizeFailed: /);
   await remove('broker');
-  t.same(await conditions('cold'), ['FileSystemResizePending']);
+  t.same(await conditions('cold'), ['Unused', 'FileSystemResizePending']);
 
   await addClaim('raw', { volumeMode: 'Block' });
   await change('raw', sized('3Gi'));
   t.same(
     [await conditions('raw'), (await claimOf('raw'))?.status.capacity],
-    [[], { storage: '3Gi' }],
+    [['Unused'], { storage: '3Gi' }],
   );
 
   await addVolume('own', '2Gi', { storageClassName: 'offline' });

@@ -184,7 +184,7 @@ t.test('aggregated discovery: content type, caching headers, 304 (K57, T20)', (t
 t.test('legacy discovery at each level (K58)', (t) => {
   t.match(json(discover('/api')), { kind: 'APIVersions', versions: ['v1'] });
   const groups = json(discover('/apis')) as { groups: { name: string }[] };
-  t.equal(groups.groups.length, 20);
+  t.equal(groups.groups.length, 21);
   t.notOk(groups.groups.some((each) => each.name === ''));
   t.match(json(discover('/apis/autoscaling')), {
     kind: 'APIGroup',
@@ -355,7 +355,7 @@ t.test('OpenAPI by hash is cacheable for a year, and a stale hash redirects (K60
 
 t.test('/version is what Helm and kubectl parse (K62)', (t) => {
   const document = versionDocument(featureGatesOf());
-  t.match(document, { major: '1', minor: '36', gitVersion: 'v1.36.0+keelson' });
+  t.match(document, { major: '1', minor: '38', gitVersion: 'v1.38.0+keelson' });
   for (const value of Object.values(document)) t.type(value, 'string');
   t.end();
 });

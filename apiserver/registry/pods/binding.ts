@@ -77,7 +77,8 @@ export function bound(
   };
   if (gates.isEnabled('BindingMetadataValidation')) {
     const errors = annotationChangeErrors(withMetadata(pod, metadata), pod);
-    if (errors.length > 0) throw invalid({ group: '', kind: 'Binding' }, '', errors);
+    const causes = errors.map((each) => ({ ...each }));
+    if (causes.length > 0) throw invalid({ group: '', kind: 'Binding' }, '', causes);
   }
   const cleared = gates.isEnabled('ClearingNominatedNodeNameAfterBinding')
     ? ['nominatedNodeName']

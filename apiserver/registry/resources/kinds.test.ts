@@ -53,7 +53,7 @@ t.test('the selectable fields of built-in kinds, and their values (K24)', (t) =>
 
 t.test('a gated field is dropped, unless its gate is on or the stored object has it', (t) => {
   const drop = dropping([
-    gated('SELinuxMount', without('status')),
+    gated('GenericWorkload', without('status')),
     gated('RelaxedServiceNameValidation', without('spec')),
   ]);
   const object = { metadata: {}, spec: 1, status: 1 };

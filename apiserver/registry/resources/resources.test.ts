@@ -24,7 +24,7 @@ function find(name: string): ResourceDefinition {
   return found;
 }
 
-/** Group versions and their resources in Kubernetes 1.36 with default settings. */
+/** Group versions and their resources in Kubernetes 1.38 with default settings. */
 const expected: Readonly<Record<string, string>> = {
   v1:
     'bindings componentstatuses configmaps endpoints events limitranges namespaces nodes ' +
@@ -43,7 +43,7 @@ const expected: Readonly<Record<string, string>> = {
   'autoscaling/v1': 'horizontalpodautoscalers',
   'autoscaling/v2': 'horizontalpodautoscalers',
   'batch/v1': 'cronjobs jobs',
-  'certificates.k8s.io/v1': 'certificatesigningrequests',
+  'certificates.k8s.io/v1': 'certificatesigningrequests clustertrustbundles podcertificaterequests',
   'coordination.k8s.io/v1': 'leases',
   'discovery.k8s.io/v1': 'endpointslices',
   'events.k8s.io/v1': 'events',
@@ -52,15 +52,17 @@ const expected: Readonly<Record<string, string>> = {
   'node.k8s.io/v1': 'runtimeclasses',
   'policy/v1': 'poddisruptionbudgets',
   'rbac.authorization.k8s.io/v1': 'clusterrolebindings clusterroles rolebindings roles',
-  'resource.k8s.io/v1': 'deviceclasses resourceclaims resourceclaimtemplates resourceslices',
+  'resource.k8s.io/v1':
+    'deviceclasses devicetaintrules resourceclaims resourceclaimtemplates resourceslices',
   'scheduling.k8s.io/v1': 'priorityclasses',
   'storage.k8s.io/v1':
     'csidrivers csinodes csistoragecapacities storageclasses volumeattachments ' +
     'volumeattributesclasses',
+  'storagemigration.k8s.io/v1': 'storageversionmigrations',
 };
 
-t.test('exactly the stable built-in resources of Kubernetes 1.36 are served', (t) => {
-  t.equal(types.kubernetesVersion, '1.36');
+t.test('exactly the stable built-in resources of Kubernetes 1.38 are served', (t) => {
+  t.equal(types.kubernetesVersion, '1.38');
   const found: Record<string, string[]> = {};
   for (const { group, version, resource } of resources) {
     const name = group === '' ? version : `${group}/${version}`;

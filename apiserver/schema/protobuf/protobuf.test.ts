@@ -33,6 +33,7 @@ const forms: Readonly<Record<string, readonly [hex: string, json: unknown]>> = {
   MicroTime: ['08 c0dcd4bb06 10 c0843d', '2025-01-01T12:00:00.001000Z'],
   IntOrString: ['0801 1000 1a03 353025', '50%'],
   ExtraValue: ['0a01 61 0a01 62', ['a', 'b']],
+  AttestationValue: ['0a01 61 0a01 62', ['a', 'b']],
   RawExtension: ['0a07 7b2261223a317d', { a: 1 }],
   FieldsV1: ['0a0a 7b22663a61223a7b7d7d', { 'f:a': {} }],
   JSON: ['0a02 2d31', -1],
@@ -107,7 +108,9 @@ function sampleOf(type: GoType, outer: readonly GoType[] = []): Sample {
   const wire: Record<string, unknown> = {};
   const object: Record<string, unknown> = {};
   for (const [number, field] of type.byNumber) {
-    if (outer.includes('item' in field.type ? field.type.item : field.type)) continue;
+    // Only a list, a map or a pointer can be left out.
+    const inner = 'item' in field.type ? field.type.item : field.type;
+    if (outer.includes(inner) && (inner !== field.type || field.isPointer)) continue;
     const value = sampleOf(field.type, [...outer, type]);
     wire[wireName(field.name, number)] = value.wire;
     if (field.name === '') Object.assign(object, value.json);

@@ -78,10 +78,10 @@ const latest = findReference('1.34');
 const skip = isLongRun ? latest.skip : LONG_RUN_ONLY;
 
 t.test('the mutating policies of 1.36 are the beta ones of 1.34', { skip }, async (t) => {
-  const keelson = await startKeelson();
+  const keelson = await startKeelson({ kubernetesVersion: '1.36' });
   const reference = new RecordedReference(latest, undefined, ['MutatingAdmissionPolicy']);
   t.teardown(() => Promise.all([keelson.close(), reference.close()]));
-  const samples = await loadSamples(keelson);
+  const samples = await loadSamples(keelson, featureGatesOf({ kubernetesVersion: '1.36' }));
   const policies = samples.filter(({ resource }) => resource.startsWith('mutatingadmission'));
   const suites = [...sweep(policies, 'test', 1000), ...SCENARIOS].filter((suite) =>
     JSON.stringify(suite).includes('/mutatingadmission'),

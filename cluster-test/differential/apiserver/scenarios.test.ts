@@ -4,7 +4,8 @@ import { play, SETUP_FAILED } from './play';
 import { SCENARIOS } from './scenarios';
 import { startKeelson } from './servers/keelson';
 
-const started = startKeelson();
+// The expectations are those of the latest version that was compared with a running server.
+const started = startKeelson({ kubernetesVersion: '1.36' });
 t.teardown(async () => (await started).close());
 
 for (const suite of SCENARIOS) {

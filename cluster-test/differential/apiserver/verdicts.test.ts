@@ -1,7 +1,6 @@
 /** keelson gives the responses in `verdicts/`, in each version. No real server is needed. */
 import t, { type Test } from 'tap';
 import {
-  DEFAULT_KUBERNETES_VERSION,
   featureGatesOf,
   isAtLeast,
   KUBERNETES_VERSIONS,
@@ -59,7 +58,8 @@ for (const kubernetesVersion of KUBERNETES_VERSIONS) {
   t.test(`defaults, causes and warnings are those of ${kubernetesVersion}`, async (t) => {
     const keelson = await startKeelson({ kubernetesVersion });
     t.teardown(() => keelson.close());
-    const runsAll = isAtLeast(kubernetesVersion, DEFAULT_KUBERNETES_VERSION);
+    // A verdict without `before` is that of kube-apiserver 1.36.
+    const runsAll = isAtLeast(kubernetesVersion, '1.36');
     const suites = verdictSuites(await loadSamples(keelson, featureGatesOf({ kubernetesVersion })));
     if (kubernetesVersion === LATEST_KUBERNETES_VERSION) {
       const written = [...readVerdicts().values()].flat();

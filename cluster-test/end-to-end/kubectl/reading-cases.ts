@@ -66,7 +66,7 @@ export const reading: readonly KubectlGroup[] = [
   {
     name: 'cluster info',
     cases: [
-      { command: 'version', prints: /^Server Version: .*v1\.36\.0\+keelson/m, warns: /^/ },
+      { command: 'version', prints: /^Server Version: .*v1\.38\.0\+keelson/m, warns: /^/ },
       { command: 'cluster-info', prints: /control plane.* is running at .*https:/ },
       { command: 'cluster-info dump --namespaces NS', prints: /"kind": "PodList"/ },
       {

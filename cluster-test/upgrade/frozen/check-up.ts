@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import { LATEST_KUBERNETES_VERSION } from '../../../apiserver/features';
 import type { Kubectl } from '../../launch/kubectl';
 import { KEELSON, ProcessCluster } from '../../launch/process-cluster';
 import { outputOf } from '../command';
@@ -27,6 +28,21 @@ export async function expectObjects(t: Test, kubectl: Kubectl, folder: string): 
 async function checkObjects(t: Test, folder: string, dataDir: string): Promise<void> {
   const cluster = await ProcessCluster.start([], { dataDir });
   await expectObjects(t, cluster.kubectl(), folder).finally(() => cluster.stop());
+}
+
+/** A cluster keeps its Kubernetes version, and has all its objects after a move to the latest. */
+async function checkMovingUp(t: Test, folder: string, dataDir: string): Promise<void> {
+  const cluster = await ProcessCluster.start([], { dataDir });
+  const version = () => cluster.kubectl().ok(['get', '--raw=/version']);
+  try {
+    t.match(await version(), 'v1.36.0');
+    await cluster.stop();
+    await cluster.up(['--kubernetes-version=latest']);
+    t.match(await version(), `v${LATEST_KUBERNETES_VERSION}.0`);
+    await expectObjects(t, cluster.kubectl(), folder);
+  } finally {
+    await cluster.stop();
+  }
 }
 
 /** A directory of 0.9.0 has no settings and no ports. It must keep those of its next start. */
@@ -58,5 +74,5 @@ export async function checkUp(t: Test, opening: Opening): Promise<void> {
   const restored = join(folder, 'restored');
   const backup = join(folder, 'backups', 'keelson');
   await outputOf(KEELSON, 'snapshot', 'restore', backup, `--data-dir=${restored}`, '--replicas=1');
-  await checkObjects(t, folder, restored);
+  await (opening.release === '0.10.0' ? checkMovingUp : checkObjects)(t, folder, restored);
 }

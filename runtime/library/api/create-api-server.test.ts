@@ -111,14 +111,20 @@ t.test('a store remembers its Kubernetes version, which moves only up', async (t
   const start = async (kubernetesVersion?: string, keyPrefix = '/registry') => {
     const limits = { shutdownWatchSpreadMs: 0 };
     const options = { kv, limits, kubernetesVersion, keyPrefix, controllers: [], bootstrap: [] };
-    await using api = createApiServer(options);
+    await using api = createApiServer({ ...options, authorizer: () => allowAllAuthorizer });
+    const running = api.run().then(() => 'ended');
     await api.start();
+    t.equal(await Promise.race([running, Promise.resolve('runs')]), 'runs');
+    const { url, ca } = await api.listen();
+    const target = { port: Number(new URL(url).port), authority: ca };
+    return (await get1(target, { path: '/version' })).text;
   };
   await Promise.all([start('1.33'), start('1.33')]);
   const revision = await kv.currentRevision();
   await t.rejects(start('1.32'), /is at Kubernetes 1.33 and cannot move down to 1.32/);
-  await t.rejects(start(), /is at Kubernetes 1.33. Set "kubernetesVersion"/);
   t.equal(await kv.currentRevision(), revision, 'nothing was changed');
+  t.match(await start(), '"v1.33.0+keelson"', 'without a choice, the store decides');
+  t.match(await start(undefined, '/new'), '"v1.38.0+keelson"');
   await start('1.36');
   await t.rejects(start('1.35'), /is at Kubernetes 1.36/);
   await start('latest');

@@ -8,7 +8,7 @@ import {
   unionAuthorizer,
   X509Authenticator,
 } from '../../../apiserver/auth';
-import { featureGatesOf } from '../../../apiserver/features';
+import { featureGatesOf, type KubernetesVersion } from '../../../apiserver/features';
 import { checkFields, STRING, STRINGS } from '../../../base/arguments/check-fields';
 import {
   isCertificate,
@@ -60,7 +60,8 @@ export function standardPlugins(
 export function createApiServer(given: CreateApiServerOptions): ListeningApiServer {
   const options = withDefaults(readOptions(given));
   const ownHttps = given.https === undefined ? options.https : undefined;
-  const api = apiserver.createApiServer(options);
+  let api = apiserver.createApiServer(options);
+  let replaced: Pick<apiserver.ApiServerOptions, 'authorities'> = {};
   const ports: apiserver.ApiHttpServer[] = [];
   const closed = new AbortController();
   const close = async (): Promise<void> => {
@@ -69,38 +70,56 @@ export function createApiServer(given: CreateApiServerOptions): ListeningApiServ
     ownHttps?.close();
     await Promise.all(ports.splice(0).map((http) => http.close()));
   };
-  return {
-    ...api,
+  const server: ListeningApiServer = {
+    handle: (request) => api.handle(request),
+    get metrics() {
+      return api.metrics;
+    },
+    limits: api.limits,
+    isReady: () => api.isReady(),
+    idle: (signal) => api.idle(signal),
+    replaceAuthorities: (authorities) => {
+      replaced = { authorities };
+      api.replaceAuthorities(authorities);
+    },
+    run: async () => {
+      const first = api;
+      await first.run();
+      if (api !== first) await api.run();
+    },
     start: async (address) => {
-      await settleVersion(options, closed.signal);
+      const kubernetesVersion = await settleVersion(options, closed.signal);
+      // The server was built before its store could be read.
+      const isOther = kubernetesVersion !== featureGatesOf(options).kubernetesVersion;
+      if (isOther && !closed.signal.aborted) {
+        const unused = api;
+        api = apiserver.createApiServer({ ...options, ...replaced, kubernetesVersion });
+        await unused.close();
+      }
       await api.start(address);
     },
     listen: async (where = {}) => {
-      const { endpoint, http } = await listen(api, options, where);
+      const { endpoint, http } = await listen(server, options, where);
       ports.push(http);
       return endpoint;
     },
     close,
     [Symbol.asyncDispose]: close,
   };
+  return server;
 }
 
-/** The server is built before its store can be read, so it cannot take over the stored version. */
+/** Records and returns the version to serve: the chosen one, or else that of the store. */
 async function settleVersion(
   options: apiserver.ApiServerOptions,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<KubernetesVersion> {
   const store = { ...options, signal };
   const stored = await readVersion(store);
-  const { kubernetesVersion } = featureGatesOf(options);
-  const { version = kubernetesVersion } = stored;
-  if (options.kubernetesVersion === undefined && version !== kubernetesVersion) {
-    throw new RangeError(
-      `createApiServer: the store is at Kubernetes ${version}. Set "kubernetesVersion" to ` +
-        `'${version}' to keep that, or to a later version to move up.`,
-    );
-  }
+  const wanted = options.kubernetesVersion ?? stored.version;
+  const { kubernetesVersion } = featureGatesOf({ ...options, kubernetesVersion: wanted });
   await recordVersion(store, kubernetesVersion, stored);
+  return kubernetesVersion;
 }
 
 /** A caller's own reader of `dist/api` does not find the compressed OpenAPI documents. */

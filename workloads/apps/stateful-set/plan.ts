@@ -214,8 +214,8 @@ function withRecreation(
   if (spec.updateStrategy?.type !== 'Recreate') return status.conditions;
   const old = status.conditions?.find(({ type }) => type === 'Progressing');
   const isDeleting = toRecreate(observed).length > 0;
-  const isUnderWay = isDeleting || currentRevision(observed) !== observed.history.latest;
-  if (!isUnderWay && (old === undefined || !isComplete)) return status.conditions;
+  const isInProgress = isDeleting || currentRevision(observed) !== observed.history.latest;
+  if (!isInProgress && (old === undefined || !isComplete)) return status.conditions;
   const stage = RECREATION[isDeleting ? 'deleting' : isComplete ? 'complete' : 'creating'];
   const lastTransitionTime =
     old?.status === stage.status ? old.lastTransitionTime : formatTime(observed.nowMs);

@@ -64,7 +64,10 @@ const changes: readonly (readonly [
       '`spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,' +
       '`spec.tolerations` (only additions to existing tolerations),' +
       '`spec.terminationGracePeriodSeconds` ' +
-      '(allow it to be set to 1 if it was previously negative)\n',
+      '(allow it to be set to 1 if it was previously negative),' +
+      '`spec.schedulingGates` (only deletions of existing scheduling gates),' +
+      '`spec.nodeSelector` (only additions, and only while the pod has scheduling gates),' +
+      '`spec.affinity.nodeAffinity` (only while the pod has scheduling gates)\n',
   ],
   [
     'deployments',
@@ -77,9 +80,7 @@ const changes: readonly (readonly [
     'statefulsets',
     statefulSet,
     { spec: { ...objectAt(statefulSet, 'spec'), serviceName: 'b' } },
-    "spec: Forbidden: updates to statefulset spec for fields other than 'replicas', 'ordinals', " +
-      "'template', 'updateStrategy', 'revisionHistoryLimit', " +
-      "'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are forbidden",
+    'spec.serviceName: Invalid value: "b": field is immutable',
   ],
   [
     'configmaps',
@@ -93,7 +94,7 @@ const changes: readonly (readonly [
     binding('a'),
     binding('b'),
     'roleRef: Invalid value: {"APIGroup":"rbac.authorization.k8s.io","Kind":"ClusterRole",' +
-      '"Name":"b"}: cannot change roleRef',
+      '"Name":"b"}: field is immutable',
   ],
   [
     'storageclasses',

@@ -1,11 +1,7 @@
 /** Defaults, validation and warnings of the workload kinds, through the API. */
 import t from 'tap';
 import { utf8 } from '../../../../base/encoding/bytes';
-import {
-  DEFAULT_KUBERNETES_VERSION,
-  KUBERNETES_VERSIONS,
-  LATEST_KUBERNETES_VERSION,
-} from '../../../features';
+import { DEFAULT_KUBERNETES_VERSION, KUBERNETES_VERSIONS } from '../../../features';
 import { listAt, textAt } from '../../../machinery/fields';
 import type { Json } from '../../../machinery/object';
 import { allPlugins } from '../../../test-support/guarded-api';
@@ -213,7 +209,8 @@ t.test('other versions give their own verdicts on workloads', async (t) => {
   )) {
     const api = await startTestApi(t, { admissionPlugins: allPlugins, kubernetesVersion });
     for (const [i, [name, one]] of readCases().entries()) {
-      const isCovered = one.upTo === undefined && kubernetesVersion !== LATEST_KUBERNETES_VERSION;
+      // 1.36 is the latest version whose verdicts come from a running server.
+      const isCovered = one.upTo === undefined && kubernetesVersion !== '1.36';
       const verdict = isCovered ? null : verdictIn(one, kubernetesVersion);
       if (verdict === null) continue;
       const title = `${kubernetesVersion}: ${name}`;

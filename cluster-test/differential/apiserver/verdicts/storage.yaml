@@ -74,7 +74,8 @@ csidriver:
     result: { metadata: { generation: 1 } }
   - update: { spec: { attachRequired: true } }
     causes:
-      - spec.attachedRequired Invalid
+      - spec.attachRequired Invalid
+    before: { '1.38': { causes: [spec.attachedRequired Invalid] } }
 csinode:
   - update: { spec: { drivers: [{ name: csi.example.com, nodeID: b }] } }
     causes:

@@ -1,5 +1,6 @@
 /** Objects as the documentation of Kubernetes shows them, by resource. For tests. */
 import type { JsonObject } from '../../../../machinery/object';
+import { certificates } from './valid-certificates';
 import { cronTabs } from './valid-definition';
 import { network } from './valid-networking';
 
@@ -220,6 +221,7 @@ export const validObjects: Readonly<Record<string, readonly JsonObject[]>> = {
       spec: { group: 'example.com', version: 'v1', groupPriorityMinimum: 1, versionPriority: 1 },
     },
   ],
+  ...certificates,
   certificatesigningrequests: [
     {
       spec: { request, signerName: 'kubernetes.io/kube-apiserver-client', usages: ['client auth'] },
@@ -269,6 +271,9 @@ export const validObjects: Readonly<Record<string, readonly JsonObject[]>> = {
       },
     },
   ],
+  devicetaintrules: [
+    { spec: { deviceSelector: { pool: 'p' }, taint: { key: 'a', effect: 'NoSchedule' } } },
+  ],
   mutatingadmissionpolicies: [
     {
       spec: {
@@ -315,6 +320,7 @@ export const validObjects: Readonly<Record<string, readonly JsonObject[]>> = {
   roles: [{ rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['get', 'watch', 'list'] }] }],
   runtimeclasses: [{ handler: 'myconfiguration', overhead: { podFixed: { memory: '120Mi' } } }],
   serviceaccounts: [{}],
+  storageversionmigrations: [{ spec: { resource: { group: 'apps', resource: 'deployments' } } }],
   validatingadmissionpolicies: [
     { spec: { matchConstraints: constraints, validations: [{ expression: 'true' }] } },
   ],

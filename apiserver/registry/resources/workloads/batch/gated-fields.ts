@@ -2,7 +2,7 @@
 import { each, inside, without } from '../../defaults/fill';
 import { gated, type GatedFields } from '../../gated-fields';
 
-/** Of a Job, or of a CronJob's template. */
+/** The fields of a Job, or of a CronJob's template. */
 export const gatedJobFields: readonly GatedFields[] = [
   gated(
     'PodFailurePolicyName',

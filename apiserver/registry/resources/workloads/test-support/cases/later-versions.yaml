@@ -98,8 +98,7 @@ the name of an attribute has one slash, and a version has short numbers:
   spec:
     devices:
       - { name: d, attributes: { a/b/c: { int: 1 }, v: { version: 1000000000000000000.0.0 } } }
-  causes:
-    ['spec.devices[0].attributes[a/b/c] Invalid', 'spec.devices[0].attributes[v].version Invalid']
+  causes: ['spec.devices[0].attributes Invalid', 'spec.devices[0].attributes[v].version Invalid']
   upTo: { '1.36': null, '1.37': {} }
 
 an attribute is a list:

@@ -32,6 +32,7 @@ gated fields are dropped:
   container: { lifecycle: { stopSignal: SIGHUP } }
   spec:
     {
+      os: { name: linux },
       volumes:
         [{ name: v, projected: { sources: [{ clusterTrustBundle: { name: b, path: p } }] } }],
     }
