@@ -18,14 +18,14 @@ const PLUGINS = {
   ServiceAccount: 'default',
   NodeRestriction: 'unsupported',
   TaintNodesByCondition: 'default',
-  AlwaysPullImages: 'unsupported',
+  AlwaysPullImages: 'optional',
   ImagePolicyWebhook: 'unsupported',
   PodSecurity: 'default',
-  PodNodeSelector: 'unsupported',
+  PodNodeSelector: 'optional',
   Priority: 'default',
   DefaultTolerationSeconds: 'default',
   PodTolerationRestriction: 'unsupported',
-  EventRateLimit: 'unsupported',
+  EventRateLimit: 'optional',
   ExtendedResourceToleration: 'unsupported',
   DefaultStorageClass: 'default',
   StorageObjectInUseProtection: 'default',
@@ -38,7 +38,7 @@ const PLUGINS = {
   ClusterTrustBundleAttest: 'default',
   CertificateSubjectRestriction: 'default',
   DefaultIngressClass: 'default',
-  DenyServiceExternalIPs: 'unsupported',
+  DenyServiceExternalIPs: 'optional',
   PodTopologyLabels: 'default',
   PodGroupWorkloadExists: 'inactive',
   NodeDeclaredFeatureValidator: 'default',
@@ -78,7 +78,9 @@ export function selectPlugins(selection: PluginSelection): readonly PluginName[]
     if (!enabled.includes(name)) continue;
     if (disabled.includes(name)) throw new RangeError(`${plugin} is both enabled and disabled.`);
     if (PLUGINS[name] === 'unsupported') {
-      throw new RangeError(`${plugin} cannot be enabled: keelson does not implement it.`);
+      const remedy =
+        name === 'NodeRestriction' ? ' It confines only real kubelets, so leave it out.' : '';
+      throw new RangeError(`${plugin} cannot be enabled: keelson does not implement it.${remedy}`);
     }
   }
   return implemented.filter((name) =>

@@ -6,6 +6,7 @@ import { dynamicPlugins } from './dynamic/plugins';
 import type { AdmissionParts } from './parts';
 import type { AdmissionPlugin } from './plugin';
 import { selectPlugins, type PluginName, type PluginSelection } from './plugin-names';
+import { alwaysPullImages } from './plugins/always-pull-images';
 import {
   certificateContent,
   certificateSubjectRestriction,
@@ -19,13 +20,16 @@ import {
   DefaultClass,
 } from './plugins/default-class';
 import { defaultTolerationSeconds } from './plugins/default-toleration-seconds';
+import { denyServiceExternalIps } from './plugins/deny-external-ips';
 import { deviceAccess } from './plugins/device-access';
+import { eventRateLimit } from './plugins/event-rate-limit';
 import { LimitRanger } from './plugins/limit-ranger';
 import { NamespaceLifecycle } from './plugins/namespace-lifecycle';
 import { nodeDeclaredFeatureValidator } from './plugins/node-features';
 import { taintNodesByCondition } from './plugins/node-taint';
 import { OwnerPermissions } from './plugins/owner-permissions';
 import { podCertificates } from './plugins/pod-certificates';
+import { podNodeSelector } from './plugins/pod-node-selector';
 import { podResizeValidator } from './plugins/pod-resize';
 import { PodSecurity } from './plugins/pod-security';
 import { podTopologyLabels } from './plugins/pod-topology-labels';
@@ -92,6 +96,7 @@ function pluginsByName(
       checksEveryUse: parts.gates.isEnabled('EverySecretMountable'),
     }),
     TaintNodesByCondition: taintNodesByCondition,
+    AlwaysPullImages: alwaysPullImages,
     PodSecurity: new PodSecurity(
       {
         namespaces,
@@ -99,10 +104,12 @@ function pluginsByName(
         gates: parts.gates,
         scheduler: parts.scheduler,
       },
-      config.podSecurity,
+      config.PodSecurity,
     ),
+    PodNodeSelector: podNodeSelector(namespaces, config.PodNodeSelector),
     Priority: new Priority(storage('priorityclasses', 'scheduling.k8s.io')),
     DefaultTolerationSeconds: defaultTolerationSeconds,
+    EventRateLimit: eventRateLimit(clock, config.EventRateLimit),
     DefaultStorageClass: new DefaultClass(DEFAULT_STORAGE_CLASS, storageClasses),
     StorageObjectInUseProtection: storageObjectInUseProtection,
     OwnerReferencesPermissionEnforcement: new OwnerPermissions(
@@ -116,6 +123,7 @@ function pluginsByName(
     ClusterTrustBundleAttest: trustBundleAttest(parts.authorizer),
     CertificateSubjectRestriction: certificateSubjectRestriction(parts.certificates),
     DefaultIngressClass: new DefaultClass(DEFAULT_INGRESS_CLASS, ingressClasses),
+    DenyServiceExternalIPs: denyServiceExternalIps,
     PodTopologyLabels: podTopologyLabels(storage('nodes')),
     NodeDeclaredFeatureValidator: nodeDeclaredFeatureValidator(storage('nodes')),
     PodResizeValidator: podResizeValidator(storage('nodes'), parts.gates),

@@ -1,35 +1,51 @@
 /** Loads the file of `--admission-control-config-file`, and the files that it names. */
-import { dirname, resolve } from 'node:path';
 import {
   parseAdmissionConfig,
+  selectPlugins,
   type AdmissionConfig,
   type PluginSelection,
 } from '../../apiserver/admission';
 import type { Warn } from '../../apiserver/machinery/config-field';
-import { loadConfigFile } from '../../setup/settings/config-file';
+import { CommandError } from '../../base/failure';
+import { besideFile, loadConfigFile, type NamedFiles } from '../../setup/settings/config-file';
 
 /** Which admission plugins run, and how they are configured. */
 export interface AdmissionOptions extends PluginSelection {
-  /** As `--admission-control-config-file`: Pod Security's defaults and exemptions. */
+  /** As `--admission-control-config-file`: the configurations of plugins such as PodSecurity. */
   readonly admissionControlConfigFile?: string | undefined;
 }
 
 /** Returns the plugins' configuration. A relative `path` in the file starts at its folder. */
-export function loadAdmissionConfig(options: AdmissionOptions, warn?: Warn): AdmissionConfig {
-  const { admissionControlConfigFile: file, disableAdmissionPlugins: disabled = [] } = options;
-  if (file === undefined) return {};
+export function loadAdmissionConfig(
+  options: AdmissionOptions & NamedFiles,
+  warn?: Warn,
+): AdmissionConfig {
+  const { admissionControlConfigFile: file, locateNamed = besideFile } = options;
+  const running = selectPlugins(options);
+  const config = file === undefined ? {} : loadFile(file, { running, locateNamed, warn });
+  if (running.includes('EventRateLimit') && config.EventRateLimit === undefined) {
+    throw new CommandError(
+      'The admission plugin EventRateLimit needs its limits in --admission-control-config-file.',
+    );
+  }
+  return config;
+}
+
+interface Loading extends Required<NamedFiles> {
+  readonly running: readonly string[];
+  readonly warn: Warn | undefined;
+}
+
+function loadFile(file: string, { running, locateNamed, warn }: Loading): AdmissionConfig {
   const parseFile = (text: string, warnOfFile: Warn): AdmissionConfig => {
     const config = parseAdmissionConfig(
       text,
-      (path, parse) =>
+      (path, parse, plugin) =>
         // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
-        loadConfigFile('Pod Security configuration', resolve(dirname(file), path), parse),
-      { disabled, warn: warnOfFile },
+        loadConfigFile(`${plugin} configuration`, locateNamed(file, path), parse),
+      { running, warn: warnOfFile },
     );
-    if (config.podSecurity === undefined) warnOfFile('no plugin is configured');
-    else if (disabled.includes('PodSecurity')) {
-      warnOfFile('PodSecurity is configured, but --disable-admission-plugins turns it off');
-    }
+    if (Object.keys(config).length === 0) warnOfFile('no plugin is configured');
     return config;
   };
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves

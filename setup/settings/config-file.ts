@@ -1,5 +1,6 @@
 /** Reads the configuration files of an API server. */
 import { readFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { Warn } from '../../apiserver/machinery/config-field';
 import { decodeTextFile } from '../../base/encoding/text-file';
 import { CommandError } from '../../base/failure';
@@ -14,6 +15,17 @@ export interface FollowContext {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly signal: AbortSignal | undefined;
+}
+
+/** How the files are found that a configuration file names. */
+export interface NamedFiles {
+  /** By default {@link besideFile}. The paths of a kind configuration are those of a container. */
+  readonly locateNamed?: (file: string, path: string) => string;
+}
+
+/** A path that `file` names. A relative one starts at its folder. */
+export function besideFile(file: string, path: string): string {
+  return resolve(dirname(file), path);
 }
 
 /** Adds the file's name to each warning about it. */

@@ -7,6 +7,8 @@ export interface AdmissionFile {
   readonly plugins: readonly JsonObject[];
   /** The content of `other.yaml` beside it. */
   readonly other?: JsonObject;
+  /** The optional plugin that the server runs. */
+  readonly enabled?: string;
   /** Matches keelson's error. Absent if the file is valid. */
   readonly error?: RegExp;
   /** Matches keelson's only warning. */
@@ -22,6 +24,11 @@ export function podSecurity(fields: JsonObject = {}): JsonObject {
   return { apiVersion: `${GROUP}/v1`, kind: 'PodSecurityConfiguration', ...fields };
 }
 
+/** The configuration of EventRateLimit. */
+export function eventLimits(...limits: readonly JsonObject[]): JsonObject {
+  return { apiVersion: 'eventratelimit.admission.k8s.io/v1alpha1', kind: 'Configuration', limits };
+}
+
 /** The text of a file. */
 export function admissionText({ root, plugins }: AdmissionFile): string {
   const type = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'AdmissionConfiguration' };
@@ -35,6 +42,12 @@ const embedded = (fields: JsonObject, error?: RegExp): AdmissionFile => ({
 });
 const plain = embedded({});
 const QUOTA = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'ResourceQuotaConfiguration' };
+const limited = (limit: JsonObject | undefined, error?: RegExp): AdmissionFile => ({
+  enabled: 'EventRateLimit',
+  plugins: [{ name: 'EventRateLimit', configuration: limit ? eventLimits(limit) : eventLimits() }],
+  ...(error && { error }),
+});
+const LIMIT = { type: 'User', qps: 1, burst: 1 };
 const byPath = [{ name, path: 'other.yaml' }];
 
 /** By title. */
@@ -111,9 +124,41 @@ export const ADMISSION_FILES: Readonly<Record<string, AdmissionFile>> = {
     plugins: [...plain.plugins, { name: 'ResourceQuota' }],
     warning: /"ResourceQuota" has no effect/,
   },
-  'a running plugin with a configuration': {
-    plugins: [{ name: 'ResourceQuota', configuration: QUOTA }],
-    error: /"ResourceQuota": keelson can configure only the plugin PodSecurity/,
+  'quotas with their defaults': { plugins: [{ name: 'ResourceQuota', configuration: QUOTA }] },
+  'quotas with limited resources': {
+    plugins: [
+      {
+        name: 'ResourceQuota',
+        configuration: { ...QUOTA, limitedResources: [{ resource: 'pods', matchContains: ['a'] }] },
+      },
+    ],
+    error: /limitedResources is not supported/,
     isIgnored: true,
+  },
+  'a configuration for webhooks': {
+    plugins: [
+      {
+        name: 'MutatingAdmissionWebhook',
+        configuration: {
+          ...QUOTA,
+          kind: 'WebhookAdmissionConfiguration',
+          kubeConfigFile: '/dev/null',
+        },
+      },
+    ],
+    error: /"MutatingAdmissionWebhook": keelson cannot configure this plugin/,
+    isIgnored: true,
+  },
+  'a limit of Events': limited(LIMIT),
+  'a cache size for the server': limited({ ...LIMIT, type: 'Server', cacheSize: -1 }),
+  'no limits': limited(undefined, /limits: Required value/),
+  'a wrong type of limit': limited({ ...LIMIT, type: 'user' }, /type: Unsupported value/),
+  'no burst': limited({ ...LIMIT, burst: undefined }, /burst: Invalid value: 0/),
+  'a fraction as rate': limited({ ...LIMIT, qps: 0.5 }, /qps: Invalid value: 0.5/),
+  'a negative cache size': limited({ ...LIMIT, cacheSize: -1 }, /cacheSize: Invalid value/),
+  'a misspelled EventRateLimit': {
+    enabled: 'EventRateLimit',
+    plugins: [{ name: 'EventRateLimits', configuration: eventLimits(LIMIT) }],
+    error: /would leave Events unlimited/,
   },
 };

@@ -3,18 +3,29 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { parseAuditPolicy } from '../../../../apiserver/audit';
+import type { JsonObject } from '../../../../apiserver/machinery/object';
 import { make, pod } from '../../../../apiserver/test-support/admission';
 import { startTestApi } from '../../../../apiserver/test-support/test-api';
+import { confinedHttpsClient } from '../../../../apiserver/test-support/webhook-server';
 import { standardPlugins } from '../../../../runtime/api-entry';
+import type { AdmissionOptions } from '../../../../runtime/apiserver/admission-file';
 import { checkApiFiles } from '../../../../runtime/apiserver/check-options';
-import { ADMISSION_FILES, admissionText, podSecurity, type AdmissionFile } from './files';
+import {
+  ADMISSION_FILES,
+  admissionText,
+  eventLimits,
+  podSecurity,
+  type AdmissionFile,
+} from './files';
+import { HARDENING_FILE, HARDENING_PLUGINS, playHardening, type Send } from './hardening';
 
 const directory = t.testdir();
 
-function optionsOf(file: AdmissionFile): { admissionControlConfigFile: string } {
+function optionsOf(file: AdmissionFile): AdmissionOptions & { admissionControlConfigFile: string } {
   writeFileSync(join(directory, 'file'), admissionText(file));
   writeFileSync(join(directory, 'other.yaml'), JSON.stringify(file.other ?? {}));
-  return { admissionControlConfigFile: join(directory, 'file') };
+  const enableAdmissionPlugins = file.enabled === undefined ? [] : [file.enabled];
+  return { admissionControlConfigFile: join(directory, 'file'), enableAdmissionPlugins };
 }
 
 t.test('an error names the file and the mistake', (t) => {
@@ -42,7 +53,8 @@ t.test('a file without effect gets a warning', (t) => {
   checkApiFiles({ ...optionsOf({ plugins }), disableAdmissionPlugins: ['PodSecurity'] }, warn);
   t.match(warnings.splice(0), [
     /no plugin is configured/,
-    /--disable-admission-plugins turns it off/,
+    /"PodSecurity" has no effect: no plugin of that name is enabled/,
+    /no plugin is configured/,
   ]);
   const quota = optionsOf({ plugins: [...plugins, { name: 'ResourceQuota', path: 'other.yaml' }] });
   checkApiFiles({ ...quota, disableAdmissionPlugins: ['ResourceQuota'] }, warn);
@@ -111,4 +123,58 @@ t.test('defaults hold where no label does, and never for what is exempt', async 
   const stricter = { metadata: { labels: { [label]: 'restricted' } } };
   const { headers } = await api.patch('/api/v1/namespaces/same', 'merge', stricter);
   t.match(headers['warning'], [/existing pods/, /^299 - "p\w+: /], 'the exempt Pod is not counted');
+});
+
+t.test('the plugins of hardened clusters respond as those of kube-apiserver', async (t) => {
+  const options = {
+    ...optionsOf({ plugins: [] }),
+    enableAdmissionPlugins: HARDENING_PLUGINS,
+    disableAdmissionPlugins: ['ServiceAccount'],
+  };
+  t.throws(() => checkApiFiles(options), /EventRateLimit needs its limits/);
+  writeFileSync(options.admissionControlConfigFile, HARDENING_FILE);
+  const https = confinedHttpsClient();
+  t.teardown(() => https.close());
+  const api = await startTestApi(t, {
+    https,
+    admissionPlugins: (parts) => standardPlugins(parts, options),
+  });
+  const send: Send = async (method, path, body) => {
+    const sent =
+      method === 'PATCH' ? api.patch(path, 'merge', body) : api.call(method, path, { body });
+    return (await sent).json as unknown as JsonObject;
+  };
+  for await (const [title, actual, expected] of playHardening(send)) t.has(actual, expected, title);
+  const volumes = [{ name: 'v', image: { reference: 'i:1' } }];
+  t.has(await send('POST', '/api/v1/namespaces/default/pods', pod('v', {}, { volumes })), {
+    spec: { volumes: [{ image: { pullPolicy: 'Always' } }] },
+  });
+});
+
+t.test('each limit counts every Event, in buckets that refill and may be forgotten', async (t) => {
+  const configuration = eventLimits(
+    { type: 'User', qps: 2, burst: 2, cacheSize: 1 },
+    { type: 'Server', qps: 1, burst: 5 },
+  );
+  const options = optionsOf({
+    enabled: 'EventRateLimit',
+    plugins: [{ name: 'EventRateLimit', configuration }],
+  });
+  const api = await startTestApi(t, {
+    admissionPlugins: (parts) => standardPlugins(parts, options),
+  });
+  const outcomesOf = async (users: readonly string[]): Promise<string> => {
+    const outcomes = [];
+    for (const user of users) {
+      const { json } = await api.call('POST', '/api/v1/namespaces/default/events', {
+        headers: { 'impersonate-user': user, 'impersonate-group': 'system:masters' },
+        body: { metadata: { generateName: 'e' } },
+      });
+      outcomes.push(json.kind === 'Event' ? 'ok' : /type (\w+)/.exec(json.message)?.[1]);
+    }
+    return outcomes.join(' ');
+  };
+  t.equal(await outcomesOf(['a', 'a', 'a', 'b', 'a', 'a']), 'ok ok User ok ok Server');
+  api.clock.advance(1_000);
+  t.equal(await outcomesOf(['a', 'a']), 'ok Server');
 });

@@ -13,14 +13,15 @@ import {
 } from '../sequences/observed-server';
 import { findReference } from '../servers/reference';
 import { ADMISSION_FILES, admissionText, podSecurity } from './files';
+import { HARDENING_FILE, HARDENING_PLUGINS, playHardening, type Send } from './hardening';
 
 t.setTimeout(600_000);
 
 const binary = findReference('1.34');
 const { skip, command } = binary;
 
-/** This plugin is configured after PodSecurity, so its missing file ends a start early. */
-const LAST_PLUGIN = { name: 'ResourceQuota', path: 'missing-quota-configuration' };
+/** This plugin is configured last, so its missing file ends a start early. */
+const LAST_PLUGIN = { name: 'AlwaysDeny', path: 'missing-last-configuration' };
 
 t.test('kube-apiserver gives the recorded verdicts on files', { skip }, async (t) => {
   const etcd = await startEtcd('etcd');
@@ -32,7 +33,11 @@ t.test('kube-apiserver gives the recorded verdicts on files', { skip }, async (t
     const plugins = [...file.plugins, LAST_PLUGIN];
     writeFileSync(join(directory, 'file'), admissionText({ ...file, plugins }));
     writeFileSync(join(directory, 'other.yaml'), JSON.stringify(file.other ?? {}));
-    const flags = [`--etcd-servers=${etcd.url}`, '--admission-control-config-file=file'];
+    const flags = [
+      `--etcd-servers=${etcd.url}`,
+      '--admission-control-config-file=file',
+      `--enable-admission-plugins=${[file.enabled ?? [], LAST_PLUGIN.name].flat().join()}`,
+    ];
     const log = await new Promise<string>((onExit) => {
       server.start(flags, { command, onExit }).catch(() => undefined);
     });
@@ -147,4 +152,19 @@ t.test('defaults and exemptions give the same verdicts and warnings', { skip }, 
   ]) {
     t.ok(seen.includes(part), `some outcome has ${part}`);
   }
+});
+
+t.test('kube-apiserver gives the recorded responses of hardened clusters', { skip }, async (t) => {
+  const reference = await observeReference(binary, [
+    `--admission-control-config-file=${t.testdir({ file: HARDENING_FILE })}/file`,
+    `--enable-admission-plugins=${HARDENING_PLUGINS.join()}`,
+    '--disable-admission-plugins=ServiceAccount',
+  ]);
+  t.teardown(() => reference.close());
+  const send: Send = async (method, path, body) => {
+    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const request = { method, path, headers: { 'content-type': type }, body: JSON.stringify(body) };
+    return JSON.parse((await reference.send(request)).text) as JsonObject;
+  };
+  for await (const [title, actual, expected] of playHardening(send)) t.has(actual, expected, title);
 });
