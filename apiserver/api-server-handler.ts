@@ -33,7 +33,12 @@ import { customResourcesOf } from './crd/serving';
 import type { ApiServerLimits } from './limits';
 import type { Loopback } from './loopback';
 import type { ApiHandler, ApiRequest } from './machinery/api-handler';
-import { newUid, type ClusterIpRanges, type ResourceDefinition } from './registry';
+import {
+  newUid,
+  parseNodePortRange,
+  type ClusterIpRanges,
+  type ResourceDefinition,
+} from './registry';
 import { openapiFilesOf, type BuiltinTypes } from './schema';
 import { routedResources, storeOptions, type Storages } from './served-resources';
 import type { Shutdown } from './shutdown';
@@ -69,6 +74,7 @@ export function assembleHandler(options: ApiServerOptions, assembly: Assembly): 
     ...forStores,
     computed,
     clusterIpRanges: assembly.clusterIpRanges,
+    nodePortRange: parseNodePortRange(options.serviceNodePortRange),
     logger,
     scheduler: parts.scheduler,
     runBeside: parts.runBeside,

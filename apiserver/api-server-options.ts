@@ -110,6 +110,8 @@ export interface ApiServerOptions extends FeatureSettings {
   readonly bootstrap?: readonly BootstrapStep[];
   /** The CIDR of Services, or two with a comma for dual stack; `10.96.0.0/12` by default. */
   readonly serviceClusterIpRange?: string | undefined;
+  /** The node ports of Services; `30000-32767` by default. */
+  readonly serviceNodePortRange?: string | undefined;
   /** Calls webhooks, aggregated API servers and Pods. The caller closes it. */
   readonly https: HttpsClient;
   /** Above 1, admission configurations are acknowledged once all servers enforce them. */

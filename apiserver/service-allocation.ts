@@ -12,6 +12,7 @@ import {
   ServiceClaims,
   type BeginClaims,
   type ClusterIpRanges,
+  type ServiceRange,
 } from './registry';
 import type { BuiltinTypes } from './schema';
 import type { KvStorage, Storage } from './storage';
@@ -27,6 +28,7 @@ const UNUSED_CLAIM_TIMEOUTS = 5;
 /** What the allocation needs of its server. */
 export interface AllocationOptions {
   readonly clusterIpRanges: ClusterIpRanges;
+  readonly nodePortRange: ServiceRange;
   readonly types: BuiltinTypes;
   readonly limits: ApiServerLimits;
   readonly clock: Clock;
@@ -47,7 +49,7 @@ export function serviceAllocation(
   storages: AllocationStorages,
   options: AllocationOptions,
 ): BeginClaims {
-  const { clusterIpRanges, clock, random, logger } = options;
+  const { clusterIpRanges, nodePortRange, clock, random, logger } = options;
   const { nodePorts } = storages;
   const services = storages.uncachedOf(SERVICES);
   const addresses = storages.uncachedOf(ADDRESSES);
@@ -65,6 +67,6 @@ export function serviceAllocation(
   const endpoints = storages.of({ group: '', resource: 'endpoints' });
   const { gates } = options.types;
   const drawn = new Set<string>();
-  const parts = { store, repair, drawn, endpoints, clusterIpRanges, random, gates };
+  const parts = { store, repair, drawn, endpoints, clusterIpRanges, nodePortRange, random, gates };
   return (write) => new ServiceClaims(parts, write);
 }

@@ -147,6 +147,16 @@ t.test('a Service whose creation was interrupted can be created again at once', 
   t.equal((await api.post(path, service('a', { clusterIP: '10.96.0.9' }))).status, 201);
 });
 
+t.test('node ports come from the configured range', async (t) => {
+  const api = await startTestApi(t, { serviceNodePortRange: '80+1' });
+  const ask = (name: string, nodePort?: number) =>
+    api.post(path, service(name, { type: 'NodePort', ports: [{ port: 1, nodePort }] }));
+  t.match((await ask('a', 30_000)).json.message, 'The range of valid ports is 80-81');
+  t.equal((await ask('a', 80)).status, 201);
+  t.match((await ask('b')).json.spec, { ports: [{ nodePort: 81 }] });
+  t.match((await ask('c')).json.message, 'range is full');
+});
+
 t.test('addresses come from the configured ranges, which may change later', async (t) => {
   const api = await startTestApi(t, { serviceClusterIpRange: '192.168.0.0/29,fd00::/64' });
   const ranges = await api.get('/apis/networking.k8s.io/v1/servicecidrs/kubernetes');

@@ -155,6 +155,8 @@ t.test('a cluster with an invalid file or flag fails before it creates anything'
     [{ kubernetesVersion: '1.31' }, /the known ones are 1.32, 1.33, 1.34, 1.35, 1.36, 1.37, 1.38$/],
     [{ featureGates: { Warp: true } }, /feature gate Warp is not one that keelson can set/],
     [{ controllers: ['*', '-gc'] }, /"gc" is unknown/],
+    [{ serviceNodePortRange: '90-80' }, /not a range of ports/],
+    [{ serviceNodePortRange: '65535+1' }, /not a range of ports/],
     [{ serviceClusterIpRange: '10.0.0.0' }, /is not a CIDR/],
     [{ serviceClusterIpRange: '10.0.0.0/30' }, /fewer than 8/],
     [{ serviceClusterIpRange: '10.0.0.0/24,10.1.0.0/24' }, /more than one/],

@@ -55,11 +55,13 @@ export {
   NAMESPACE_FINALIZER,
   namespaceFinalizers,
   parseClusterIpRanges,
+  parseNodePortRange,
   ClaimRepair,
   ClaimStore,
   ServiceClaims,
   visibleAddresses,
   type ClusterIpRanges,
+  type ServiceRange,
 } from './resources';
 export { plainKind } from './ownership';
 export { checkScalable, SCALE_KIND, scaleOf } from './scale';

@@ -8,7 +8,7 @@ import {
   type FeatureSettings,
   type KubernetesVersion,
 } from '../../apiserver/features';
-import { parseClusterIpRanges } from '../../apiserver/registry';
+import { parseClusterIpRanges, parseNodePortRange } from '../../apiserver/registry';
 import type { Warn } from '../../apiserver/machinery/config-field';
 import { parseServiceAddresses } from '../../apiserver/webhook';
 import { flagName, unmetRequirement } from '../../base/arguments/settings';
@@ -38,6 +38,7 @@ export function checkApiFeatures(options: ApiFeatureOptions): void {
     controllersOf(options);
     workloadsOf(options);
     parseClusterIpRanges(options.serviceClusterIpRange);
+    parseNodePortRange(options.serviceNodePortRange);
     parseServiceAddresses(options.serviceAddress);
   });
 }

@@ -67,7 +67,7 @@ export const FEATURE_SETTINGS = {
   },
   admissionControlConfigFile: {
     kind: 'file',
-    help: "AdmissionConfiguration with Pod Security's defaults and exemptions",
+    help: 'AdmissionConfiguration for PodSecurity, EventRateLimit and PodNodeSelector',
     also: ['kit'],
   },
   /** `false` is like envtest. */
@@ -93,6 +93,12 @@ export const FEATURE_SETTINGS = {
     kind: 'text',
     placeholder: '<cidr>',
     help: 'range of Service cluster IPs; two with a comma for dual stack (default: 10.96.0.0/12)',
+    also: ['kit', 'library'],
+  },
+  serviceNodePortRange: {
+    kind: 'text',
+    placeholder: '<first-last>',
+    help: 'range of the node ports of Services (default: 30000-32767)',
     also: ['kit', 'library'],
   },
   serviceAddress: {

@@ -20,8 +20,10 @@ export { ServiceClaims } from './networking/service/claims';
 export { visibleAddresses } from './networking/service/visible-addresses';
 export {
   parseClusterIpRanges,
+  parseNodePortRange,
   type AddressRange,
   type ClusterIpRanges,
+  type ServiceRange,
 } from './networking/service/ranges';
 
 /** All built-in resources in discovery order: by group preference, version, name. */

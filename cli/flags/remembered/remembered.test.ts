@@ -157,7 +157,7 @@ const KEPT = {
   'admits a write that was rejected': [
     '--enable-admission-plugins=A --admission-control-config-file=/a --feature-gates=A=false',
     '--service-address=a/b=c:1 --service-cluster-ip-range=10.0.0.0/24 --quota-bytes=1MiB',
-    '--enable-priority-and-fairness=true',
+    '--enable-priority-and-fairness=true --service-node-port-range=80-90',
   ],
   'stores in plain text, or without a record': [
     '--encryption-provider-config=/a --audit-log-path=/a --audit-policy-file=/a',

@@ -43,6 +43,7 @@ const REMEMBERED = new Set<string>([
     'admissionControlConfigFile',
     'controllers',
     'serviceClusterIpRange',
+    'serviceNodePortRange',
     'serviceAddress',
     'workloads',
     'nodes',

@@ -10,7 +10,7 @@ import { listAt, numberAt, objectAt, textAt } from '../../fields';
 import { withoutExisting } from '../../../validate-object';
 import { claimName, heldBy, ownerOf } from './claim';
 import { resolveFamilies, type Families } from './families';
-import { inDrawnOrder, nodePorts, type ClusterIpRanges, type ServiceRange } from './ranges';
+import { inDrawnOrder, type ClusterIpRanges, type ServiceRange } from './ranges';
 import { ServiceCommit, type CommitParts } from './service-commit';
 import { hasHealthCheck, invalidService, ipFieldValidation } from './validation';
 
@@ -20,6 +20,7 @@ export interface ServiceClaimsParts extends CommitParts {
   readonly drawn: Set<string>;
   readonly endpoints: Storage;
   readonly clusterIpRanges: ClusterIpRanges;
+  readonly nodePortRange: ServiceRange;
   readonly random: Random;
   readonly gates: FeatureGates;
 }
@@ -164,7 +165,8 @@ export class ServiceClaims implements Claims {
         continue;
       }
       const shared = old === undefined ? known.get(port['port']) : undefined;
-      const nodePort = shared ?? Number(await this.#any(nodePorts, service, 'nodePort'));
+      const nodePort =
+        shared ?? Number(await this.#any(this.#parts.nodePortRange, service, 'nodePort'));
       known.set(port['port'], nodePort);
       ports.push({ ...port, nodePort });
     }
@@ -181,7 +183,8 @@ export class ServiceClaims implements Claims {
     requested: ReadonlySet<number>,
   ): Promise<number> {
     const given = numberAt(service, 'spec', 'healthCheckNodePort') ?? 0;
-    if (given === 0) return Number(await this.#any(nodePorts, service, 'HealthCheck NodePort'));
+    if (given === 0)
+      return Number(await this.#any(this.#parts.nodePortRange, service, 'HealthCheck NodePort'));
     const isRepeated = requested.has(given) || kept.has(String(given));
     const problem = isRepeated ? ALLOCATED : await this.#port(given, service, kept);
     if (problem === undefined) return given;
@@ -197,7 +200,7 @@ export class ServiceClaims implements Claims {
   ): Promise<string | undefined> {
     const name = String(port);
     if (kept.has(name)) return undefined;
-    const { lowest, last } = nodePorts;
+    const { lowest, last } = this.#parts.nodePortRange;
     // k8s does not check the range in a dry run.
     if (!this.#write.isDryRun && (port < lowest || port > last)) {
       const range = `${String(lowest)}-${String(last)}`;

@@ -26,13 +26,26 @@ export interface AddressRange extends ServiceRange {
 /** The primary range, then that of the other family in a dual-stack cluster. */
 export type ClusterIpRanges = readonly [AddressRange, ...AddressRange[]];
 
-/** k8s: --service-node-port-range */
-export const nodePorts: ServiceRange = {
-  lowest: 30_000,
-  first: 30_086,
-  last: 32_767,
-  nameOf: String,
-};
+/** Parses `FIRST-LAST`, `FIRST+MORE` or one port. Throws a `RangeError`. */
+export function parseNodePortRange(text = '30000-32767'): ServiceRange {
+  const [, start, sign, end = start] = /^(\d+)(?:([-+])(\d+))?$/.exec(text.trim()) ?? [];
+  const lowest = Number(start);
+  const last = Number(end) + (sign === '+' ? lowest : 0);
+  if (!(lowest <= last && last >= 1 && last <= 65_535)) {
+    throw new RangeError(
+      `Service node port range ${JSON.stringify(text)} is not a range of ports such as 30000-32767.`,
+    );
+  }
+  const size = last - lowest + 1;
+  const reserved = size <= 16 ? 0 : Math.min(Math.max(16, Math.floor(size / 32)), 128);
+  // A node port of 0 stands for none.
+  return {
+    lowest: Math.max(lowest, 1),
+    first: Math.max(lowest + reserved, 1),
+    last,
+    nameOf: String,
+  };
+}
 
 /** kubeadm's default. */
 const DEFAULT_CIDR = '10.96.0.0/12';
