@@ -20,14 +20,18 @@ import { nullLogger } from '../../base/ports/logger';
 import type { AccessOptions } from '../../setup/settings/options';
 import type { ServiceContext } from '../service';
 import { SERVICE_ACCOUNT_SETTINGS } from '../../setup/settings/settings';
-import { followConfigFile, loadConfigFile } from '../../setup/settings/config-file';
+import {
+  followConfigFile,
+  loadConfigFile,
+  type NamedFiles,
+} from '../../setup/settings/config-file';
 import { oidcIssuerOf } from './oidc-flags';
 import { followWebhookTarget, loadWebhookTarget } from '../../setup/kubeconfig/webhook-kubeconfig';
 
-interface Options extends Partial<AccessOptions> {
+interface Options extends Partial<AccessOptions>, NamedFiles {
   readonly serviceAccountIssuer?: string;
   /** The stand-in for kube-apiserver may have several. */
-  readonly serviceAccountIssuers?: readonly string[];
+  readonly serviceAccountIssuers?: readonly string[] | undefined;
 }
 
 interface Parts extends Pick<ServiceContext, 'clock' | 'logger'> {
@@ -59,7 +63,7 @@ export function checkExternalAuth(options: Options, warn?: Warn): void {
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
   if (file !== undefined) loadConfigFile(WHAT, file, configOf);
   for (const webhook of [tokenWebhookOf(options), accessWebhookOf(options)]) {
-    if (webhook !== undefined) loadWebhookTarget(webhook.file, warn);
+    if (webhook !== undefined) loadWebhookTarget({ ...options, ...webhook }, warn);
   }
 }
 
@@ -71,7 +75,7 @@ export function openExternalAuth(options: Options, parts: Parts): ExternalAuth {
     ...parts,
     client,
     version,
-    target: followWebhookTarget(file, parts),
+    target: followWebhookTarget({ ...options, file }, parts),
   });
   const forTokens = tokenWebhookOf(options);
   const forAccess = accessWebhookOf(options);

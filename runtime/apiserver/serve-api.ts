@@ -47,6 +47,7 @@ import type {
   ApiFileOptions,
   ServerOptions,
 } from '../../setup/settings/options';
+import type { NamedFiles } from '../../setup/settings/config-file';
 import { loadOnce, type CertificateLoader } from '../../setup/pki/certificate-reloader';
 import type { Defer, ServiceContext } from '../service';
 import { API_SETTINGS } from '../../setup/settings/settings';
@@ -71,6 +72,7 @@ export interface ServeApiOptions
     ApiFeatureOptions,
     ApiFileOptions,
     FrontProxyOptions,
+    NamedFiles,
     Pick<ServerOptions, 'name' | 'listen' | 'advertise' | 'cache'>,
     Partial<Pick<ServerOptions, 'apiserverCount'>> {
   /** See {@link ApiServerOptions.emptyNamespaces}. */

@@ -13,6 +13,8 @@ export interface ContextEntries {
   readonly user: Section;
   /** The folder of the kubeconfig, which its paths are relative to. */
   readonly directory: string;
+  /** Finds a file that an entry names. Default: from `directory`. */
+  readonly locate?: ((path: string) => string) | undefined;
   /** Gives the text of a file that an entry names. Default: reads it. */
   readonly readText?: ((path: string) => string) | undefined;
 }
@@ -110,14 +112,20 @@ export function pemOf(entry: Section, field: string, entries: ContextEntries): s
 }
 
 /** The files that {@link ownCredentials} and {@link pemOf} may read. */
-export function filesOf({ cluster, user, directory }: ContextEntries): readonly string[] {
+export function filesOf(entries: ContextEntries): readonly string[] {
+  const { cluster, user } = entries;
   const ofUser = ['tokenFile', 'client-certificate', 'client-key'].map((name) => user.text(name));
   const files = [cluster.text('certificate-authority'), ...ofUser];
-  return files.filter((file) => file !== '').map((file) => resolve(directory, file));
+  return files.filter((file) => file !== '').map((file) => pathOf(file, entries));
 }
 
-function textOf(file: string, { directory, readText }: ContextEntries): string {
-  const path = resolve(directory, file);
+function pathOf(file: string, { directory, locate }: ContextEntries): string {
+  return locate?.(file) ?? resolve(directory, file);
+}
+
+function textOf(file: string, entries: ContextEntries): string {
+  const { readText } = entries;
+  const path = pathOf(file, entries);
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
   return readText === undefined ? readFileSync(path, 'utf8') : readText(path);
 }

@@ -20,6 +20,7 @@ import {
   repeatRead,
   warningsOf,
   type FollowContext,
+  type NamedFiles,
 } from '../settings/config-file';
 import { warnOfIgnoredFields } from './kubeconfig-fields';
 
@@ -28,23 +29,29 @@ const WHAT = 'webhook kubeconfig';
 /** The age at which the kubeconfig is read again, as client-go does with a token file. */
 const READ_AGAIN_MS = 60_000;
 
+/** A webhook's kubeconfig. */
+interface WebhookFile extends NamedFiles {
+  readonly file: string;
+}
+
 /** Throws a `CommandError` for an unusable file. */
-export function loadWebhookTarget(file: string, warn?: Warn): Target {
+export function loadWebhookTarget(source: WebhookFile, warn?: Warn): Target {
   // eslint-disable-next-line keelson/no-blocking-file-call -- before the process serves
-  return loadConfigFile(WHAT, file, (...read) => targetOf(entriesOf(file, ...read)), warn);
+  return loadConfigFile(WHAT, source.file, (...read) => targetOf(entriesOf(source, ...read)), warn);
 }
 
 /** Reads the file and those that it names again and again, for renewed credentials. */
-export function followWebhookTarget(file: string, context: FollowContext): () => Target {
+export function followWebhookTarget(source: WebhookFile, context: FollowContext): () => Target {
+  const { file } = source;
   const logged = new Set<string>();
   const warnOnce: Warn = (message) => {
     if (!logged.has(message)) context.logger.warn(message);
     logged.add(message);
   };
-  let target = loadWebhookTarget(file, warnOnce);
+  let target = loadWebhookTarget(source, warnOnce);
   repeatRead(READ_AGAIN_MS, context, async () => {
     try {
-      target = await rereadTarget(file, warningsOf(WHAT, file, warnOnce));
+      target = await rereadTarget(source, warningsOf(WHAT, file, warnOnce));
     } catch (error) {
       const fields = { file, cause: (error as Error).message };
       context.logger.error(
@@ -56,8 +63,8 @@ export function followWebhookTarget(file: string, context: FollowContext): () =>
   return () => target;
 }
 
-async function rereadTarget(file: string, warn: Warn): Promise<Target> {
-  const entries = entriesOf(file, decodeTextFile(await readSideFile(file)), warn);
+async function rereadTarget(source: WebhookFile, warn: Warn): Promise<Target> {
+  const entries = entriesOf(source, decodeTextFile(await readSideFile(source.file)), warn);
   const texts = new Map<string, unknown>();
   // A file that cannot be read is an error only if it is used.
   for (const path of filesOf(entries)) {
@@ -71,7 +78,7 @@ async function rereadTarget(file: string, warn: Warn): Promise<Target> {
   return targetOf({ ...entries, readText });
 }
 
-function entriesOf(file: string, text: string, warn: Warn): ContextEntries {
+function entriesOf({ file, locateNamed }: WebhookFile, text: string, warn: Warn): ContextEntries {
   const config = parseSection(text);
   warnOfIgnoredFields(text, warn);
   const current = config.text('current-context');
@@ -83,7 +90,7 @@ function entriesOf(file: string, text: string, warn: Warn): ContextEntries {
     name !== '' && config.sections('users').some((each) => each.text('name') === name);
   if (name !== '' && !isListed) warn(`it has no user "${name}", so no credentials are sent`);
   const user = isListed ? namedEntry(config, 'user', name) : new Section({}, 'user');
-  return { cluster, user, directory: dirname(file) };
+  return { cluster, user, directory: dirname(file), locate: locateNamed?.bind(undefined, file) };
 }
 
 function targetOf(entries: ContextEntries): Target {

@@ -35,6 +35,10 @@ export class KindCluster {
   readonly notesFile: string;
   readonly recordFile: string;
   readonly #createdFile: string;
+  /** The certificate of its CA, for flags that name the one of kubeadm. */
+  readonly authority: string;
+  /** Where the audit log is, unless a mount leads it elsewhere. */
+  readonly auditLog: string;
 
   constructor(name: string) {
     this.name = name;
@@ -43,6 +47,8 @@ export class KindCluster {
     this.imageDir = join(this.paths.root, 'images');
     this.notesFile = join(this.paths.root, 'notes.txt');
     this.recordFile = join(this.paths.root, 'kind.json');
+    this.authority = join(this.paths.root, 'ca.crt');
+    this.auditLog = join(this.paths.logs, 'audit.log');
     this.#createdFile = join(this.paths.root, 'created');
   }
 

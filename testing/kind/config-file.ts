@@ -51,8 +51,13 @@ export function parseConfig(text: string): Section {
   return config;
 }
 
-/** The documents of a YAML text, in which `1.10` and `true` stay as they are spelled. */
+/** The documents of a YAML text, which must be maps. */
 export function parseDocuments(text: string): readonly Section[] {
+  return parseValues(text).map((value) => new Section(value, ''));
+}
+
+/** The documents of a YAML text, in which `1.10` and `true` stay as they are spelled. */
+export function parseValues(text: string): readonly Json[] {
   const source = text.replace(/\r\n?/g, '\n');
   return parseYaml(source).map((document) => {
     const [error] = document.errors;
@@ -64,7 +69,7 @@ export function parseDocuments(text: string): readonly Section[] {
           checkPatch(scalar, source);
       },
     });
-    return new Section(document.toJS({ maxAliasCount: 10_000 }) as Json, '');
+    return document.toJS({ maxAliasCount: 10_000 }) as Json;
   });
 }
 

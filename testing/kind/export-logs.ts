@@ -1,5 +1,5 @@
 /** `kind export logs`: the server's log, and those of containers where a kubelet keeps them. */
-import { copyFileSync, createWriteStream, mkdirSync } from 'node:fs';
+import { copyFileSync, createWriteStream, mkdirSync, readdirSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -12,10 +12,12 @@ import type { KindCluster } from './cluster';
 
 const IDLE_TIMEOUT_MS = 30_000;
 
-/** Writes `keelson.log`, even if the server has died. */
+/** Writes `keelson.log` and any audit logs, even if the server has died. */
 export function exportServerLog({ paths }: KindCluster, directory: string): void {
   mkdirSync(directory, { recursive: true });
   copyFileSync(join(paths.logs, 'up.log'), join(directory, 'keelson.log'));
+  for (const name of readdirSync(paths.logs).filter((each) => each.startsWith('audit')))
+    copyFileSync(join(paths.logs, name), join(directory, name));
 }
 
 /** Writes `NODE/pods/NAMESPACE_POD_UID/CONTAINER/RESTARTS.log`. */

@@ -1,32 +1,44 @@
-/** Reads `kubeadmConfigPatches` as flat settings, and remembers which of them were never read. */
+/** Reads the patches for kubeadm as flat settings, and remembers which of them were never read. */
 import { isAtLeast, type KubernetesVersion } from '../../apiserver/features';
 import { isJsonArray, isJsonObject } from '../../apiserver/machinery/json';
 import type { Json } from '../../apiserver/machinery/object';
 import { Section } from '../../setup/kubeconfig/section';
-import { parseDocuments } from './config-file';
+import { parseDocuments, parseValues } from './config-file';
 
 /** What selects a document, log levels, and a behaviour that keelson always has. */
 const IRRELEVANT = /^\w+\.(kind|apiVersion|metadata\.name)$|Args\.(v|enable-aggregator-routing)$/;
+
+/** A field that has a program's flags, as a map or as a list of names and values. */
+const FLAGS = /extraArgs$/i;
+
+/** A merge patch, or the operations of a JSON patch, for one kind of document. */
+interface Patch {
+  readonly kind: string;
+  readonly apiVersion: string;
+  readonly content: Section | readonly Section[];
+}
 
 /** The patches of one Node. A path reads `ClusterConfiguration.apiServer.extraArgs.v`. */
 export class KubeadmPatches {
   readonly #values = new Map<string, Json>();
 
-  /** kubeadm initializes the cluster on one Node, and joins the others. Later patches win. */
-  constructor(texts: readonly string[], version: KubernetesVersion, step: 'Init' | 'Join') {
+  /**
+   * `owners` are the cluster and the Node. kubeadm initializes the cluster on one Node, and joins
+   * the others. Later patches win.
+   */
+  constructor(owners: readonly Section[], version: KubernetesVersion, step: 'Init' | 'Join') {
     const current = `kubeadm.k8s.io/${isAtLeast(version, '1.36') ? 'v1beta4' : 'v1beta3'}`;
     const unread = step === 'Init' ? /^Join/ : /^(Init|Cluster)/;
-    const patches = texts.flatMap(parseDocuments).filter((each) => !unread.test(each.text('kind')));
-    const kinds = patches
-      .filter((each) => each.text('apiVersion') === current)
-      .map((each) => each.text('kind'));
-    for (const patch of patches) {
-      const kind = patch.text('kind');
-      const apiVersion = patch.text('apiVersion');
-      if (!apiVersion.startsWith('kubeadm.') || apiVersion === current) this.#add(kind, patch);
-      // A file for several versions has each patch twice.
-      else if (!kinds.includes(kind))
+    const patches = owners.flatMap(patchesOf).filter(({ kind }) => !unread.test(kind));
+    const kinds = patches.filter((each) => each.apiVersion === current).map(({ kind }) => kind);
+    for (const { kind, apiVersion, content } of patches) {
+      if (!apiVersion.startsWith('kubeadm.') || apiVersion === current) {
+        if (content instanceof Section) this.#add(kind, content);
+        else for (const operation of content) this.#apply(kind, operation);
+      } else if (!kinds.includes(kind)) {
+        // A file for several versions has each patch twice.
         this.#values.set(`${kind} for ${apiVersion} (Kubernetes ${version} takes ${current})`, '');
+      }
     }
   }
 
@@ -37,9 +49,22 @@ export class KubeadmPatches {
 
   /** Takes a list, or the comma-separated value of a flag. */
   takeList(path: string): readonly string[] {
-    const taken = this.#take(path);
-    const items = isJsonArray(taken.value(path)) ? taken.texts(path) : taken.text(path).split(',');
+    const items = this.#takeAll(path).flatMap((text) => text.split(','));
     return items.map((item) => item.trim()).filter((item) => item !== '');
+  }
+
+  /** Takes the flags below `extraArgs` that are left. A repeated flag has a pair for each value. */
+  takeFlags(extraArgs: string): readonly (readonly [name: string, value: string])[] {
+    return this.remaining
+      .filter((path) => path.startsWith(`${extraArgs}.`))
+      .flatMap((path) =>
+        this.#takeAll(path).map((value) => [path.slice(extraArgs.length + 1), value] as const),
+      );
+  }
+
+  #takeAll(path: string): readonly string[] {
+    const taken = this.#take(path);
+    return isJsonArray(taken.value(path)) ? taken.texts(path) : [taken.text(path)];
   }
 
   /** Takes a list of maps; undefined if no patch sets it. */
@@ -59,11 +84,55 @@ export class KubeadmPatches {
       const value = section.value(name);
       if (value === undefined) this.#values.delete(path);
       else if (isJsonObject(value)) this.#add(path, section.section(name));
-      else if (!/extraArgs$/i.test(name)) this.#values.set(path, value);
+      else if (name === 'certSANs') this.#append(path, ...section.texts(name));
+      else if (!FLAGS.test(name)) this.#values.set(path, value);
       else {
         for (const flag of section.sections(name))
           this.#values.set(`${path}.${flag.text('name')}`, flag.text('value'));
       }
     }
   }
+
+  /** One operation of a JSON patch. An index would count the items that kind itself adds. */
+  #apply(kind: string, operation: Section): void {
+    const op = operation.text('op');
+    const names = operation.text('path').split('/').slice(1);
+    const last = names.at(-1) ?? '';
+    const parent = [kind, ...names.slice(0, -1)].join('.');
+    const path = `${parent}.${last}`;
+    const value = operation.value('value');
+    if (op === 'test') return;
+    if (!['add', 'replace', 'remove'].includes(op) || names.some((name) => /^\d+$/.test(name))) {
+      if (/\.apiServer\.extra(Args|Volumes)\./.test(path))
+        throw new Error(`keelson cannot apply "${op}" to ${path}: use kubeadmConfigPatches`);
+      this.#values.set(path, '');
+    } else if (last !== '-') {
+      for (const each of this.#values.keys())
+        if (`${each}.`.startsWith(`${path}.`)) this.#values.delete(each);
+      this.#add(parent, new Section({ [last]: value }, parent));
+    } else if (FLAGS.test(parent)) {
+      const flag = operation.section('value');
+      this.#append(`${parent}.${flag.text('name')}`, flag.text('value'));
+    } else this.#append(parent, value ?? '');
+  }
+
+  #append(path: string, ...items: readonly Json[]): void {
+    const known = this.#values.get(path) ?? [];
+    this.#values.set(path, [...(isJsonArray(known) ? known : [known]), ...items]);
+  }
+}
+
+/** In the order in which kind applies them. */
+function patchesOf(owner: Section): readonly Patch[] {
+  const merges = owner.texts('kubeadmConfigPatches').flatMap(parseDocuments);
+  return [
+    ...merges.map((content) => {
+      return { kind: content.text('kind'), apiVersion: content.text('apiVersion'), content };
+    }),
+    ...owner.sections('kubeadmConfigPatchesJSON6902').map((each) => ({
+      kind: each.text('kind'),
+      apiVersion: `${each.text('group')}/${each.text('version')}`,
+      content: new Section({ patch: parseValues(each.text('patch'))[0] }, '').sections('patch'),
+    })),
+  ];
 }

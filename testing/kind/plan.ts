@@ -14,6 +14,7 @@ import type { NamedNode } from '../../workloads';
 import { isOfSystem } from '../images/node-folder';
 import { booleanAt, choiceAt, parseConfig, portAt } from './config-file';
 import { KubeadmPatches } from './kubeadm-patches';
+import { API_SERVER, isForApi, planApi, type ApiPlan, type KindServerOptions } from './plan-api';
 import { planNode, roleOf, type NodeEntry } from './plan-node';
 import { podSubnetOf } from './pod-subnet';
 
@@ -26,7 +27,7 @@ export interface PortMapping {
 }
 
 /** What to start. */
-export interface ClusterPlan {
+export interface ClusterPlan extends ApiPlan {
   readonly name: string;
   readonly nodes: readonly NamedNode[];
   readonly ports: readonly PortMapping[];
@@ -36,7 +37,7 @@ export interface ClusterPlan {
     readonly proxyMode: string;
     readonly podSubnet: string;
   };
-  readonly server: Partial<ClusterOptions>;
+  readonly server: KindServerOptions;
   readonly warnings: readonly string[];
 }
 
@@ -45,22 +46,16 @@ export interface Overrides extends FeatureSettings {
   readonly name?: string | undefined;
   /** The image of all Nodes. */
   readonly image?: string | undefined;
+  readonly nodePods?: number | undefined;
 }
 
 type Warn = (message: string) => void;
 
-const API_SERVER = 'ClusterConfiguration.apiServer';
 const ONLY_IPV4 =
   'networking.ipFamily is dual, but the only IPv6 address of a Pod is ::1, ' +
   'and no IPv6 address of a Service can be reached';
 const SERVICE_SUBNETS = { ipv4: '10.96.0.0/16', dual: '10.96.0.0/16,fd00:10:96::/112' };
-const NO_EFFECT = [
-  'runtimeConfig',
-  'kubeadmConfigPatchesJSON6902',
-  'dnsSearch',
-  'containerdConfigPatches',
-  'containerdConfigPatchesJSON6902',
-];
+const NO_EFFECT = ['dnsSearch', 'containerdConfigPatches', 'containerdConfigPatchesJSON6902'];
 
 /** Throws for an invalid file, and for a cluster that keelson cannot be. */
 export function planCluster(
@@ -76,34 +71,39 @@ export function planCluster(
   const sections = listed.length > 0 ? listed : [new Section({}, '')];
   const version = versionOf(sections, overrides, warn);
   const entries = entriesOf(config, sections, { name, version });
-  const patches = entries.find(({ step }) => step === 'Init')?.patches;
+  const first = entries.findIndex(({ step }) => step === 'Init');
+  const patches = entries[first]?.patches;
   if (patches === undefined) throw new Error('must have at least one control-plane node');
   const nodes = entries.map(planNode);
   const ports = entries.flatMap((entry) => portsOf(entry, warn));
-  const network = networkOf(config.section('networking'), warn);
+  const networking = networkingOf(config, patches);
+  const network = networkOf(networking, warn);
   const server = {
-    ...addressesOf(config.section('networking'), warn),
+    ...addressesOf(networking, warn),
     kubernetesVersion: version,
     featureGates: { ...gatesOf(config, patches, version, warn), ...overrides.featureGates },
-    ...pluginsOf(patches),
+    ...podLimitOf(entries, overrides),
     tlsSan: patches.takeList(`${API_SERVER}.certSANs`),
   };
+  const api = planApi(config, patches, nodes[first]);
   const needs = { nodeCount: nodes.length, serviceSubnets: server.serviceClusterIpRange ?? '' };
-  const podSubnet = podSubnetOf(config.section('networking'), { ...needs, machineIps }, warn);
-  for (const section of [config, config.section('networking'), ...sections]) {
+  const podSubnet = podSubnetOf(networking, { ...needs, machineIps }, warn);
+  for (const section of [config, networking, ...sections]) {
     const ignored = NO_EFFECT.filter((field) => Object.keys(section.value(field) ?? {}).length > 0);
     for (const field of ignored) warn(section.error(field, 'has no effect').message);
   }
   for (const path of entries.flatMap((entry) => entry.patches.remaining))
     warn(`the patch of ${path} has no effect`);
   for (const { containerPath: path } of nodes.flatMap(({ disk }) => disk?.mounts ?? []))
-    if (isOfSystem(path)) warn(`only hostPath volumes see ${path}: a Node runs no programs`);
+    if (isOfSystem(path) && !isForApi(path, api))
+      warn(`only hostPath volumes see ${path}: a Node runs no programs`);
   return {
     name,
     nodes,
     ports,
     network: { ...network, podSubnet },
     server,
+    ...api,
     warnings: [...warnings],
   };
 }
@@ -119,12 +119,11 @@ function entriesOf(
     const number = (counts.get(role) ?? 0) + 1;
     counts.set(role, number);
     const step = role === 'control-plane' && number === 1 ? 'Init' : 'Join';
-    const texts = [config, section].flatMap((each) => each.texts('kubeadmConfigPatches'));
     return {
       section,
       step,
       name: `${cluster.name}-${role}${number === 1 ? '' : number}`,
-      patches: new KubeadmPatches(texts, cluster.version, step),
+      patches: new KubeadmPatches([config, section], cluster.version, step),
       isAlone: sections.length === 1,
     };
   });
@@ -226,11 +225,24 @@ function gatesOf(
   return gates;
 }
 
-function pluginsOf(patches: KubeadmPatches): Partial<ClusterOptions> {
-  const enabled = patches.takeList(`${API_SERVER}.extraArgs.enable-admission-plugins`);
-  return {
-    // Patches repeat this default of kubeadm. It restricts only real kubelets.
-    enableAdmissionPlugins: enabled.filter((name) => name !== 'NodeRestriction'),
-    disableAdmissionPlugins: patches.takeList(`${API_SERVER}.extraArgs.disable-admission-plugins`),
+/** The field `networking`, in which the patches replace the subnets. */
+function networkingOf(config: Section, patches: KubeadmPatches): Section {
+  const given = config.section('networking');
+  const fields = Object.fromEntries(given.names.map((name) => [name, given.value(name)]));
+  const replace = (name: string, path: string): void => {
+    fields[name] = patches.takeList(path).join() || fields[name];
   };
+  replace('podSubnet', 'ClusterConfiguration.networking.podSubnet');
+  replace('serviceSubnet', 'ClusterConfiguration.networking.serviceSubnet');
+  replace('serviceSubnet', `${API_SERVER}.extraArgs.service-cluster-ip-range`);
+  return new Section(fields, 'networking');
+}
+
+/** As in kind, the first Node's KubeletConfiguration holds for all. */
+function podLimitOf(entries: readonly NodeEntry[], overrides: Overrides): Partial<ClusterOptions> {
+  const limits = entries.map(({ patches }) => patches.takeList('KubeletConfiguration.maxPods'));
+  const [text = '0'] = limits[entries.findIndex(({ step }) => step === 'Init')] ?? [];
+  if (!/^\d+$/.test(text)) throw new Error(`maxPods must be a whole number, got "${text}"`);
+  const nodePods = overrides.nodePods ?? Number(text);
+  return nodePods === 0 ? {} : { nodePods };
 }

@@ -5,10 +5,13 @@ import { LOCAL_DEFAULTS, servingNames } from '../../setup/settings/cluster-optio
 import { kindRoot } from '../../setup/data-dir/kind-folders';
 import { createMemoryPki } from '../../setup/pki/memory-credentials';
 import { startMemoryCluster } from '../memory/memory-cluster';
+import { auditWarning } from '../../runtime/apiserver/audit-options';
+import { checkApiFeatures, checkApiFiles } from '../../runtime/apiserver/check-options';
 import { startService, type RunningService, type ServiceContext } from '../../runtime/service';
 import { nodeIp } from '../../workloads/kubelet/addresses';
 import { loadImages, type Images } from '../images/images';
 import type { ProcessRuntime } from '../images/process-runtime';
+import { locateFiles } from './api-files';
 import type { KindCluster } from './cluster';
 import type { PortMapping } from './plan';
 import { mapPort } from './port-mappings';
@@ -38,8 +41,17 @@ export async function startKindServer(
   let runtime: ProcessRuntime | undefined;
   const dial = ({ node, nodePort }: PortMapping): Promise<Duplex> =>
     runtime?.network?.connect(nodeIp(node), nodePort) ?? Promise.reject(new Error('no network'));
-  const options = { ...LOCAL_DEFAULTS, ...record.server, dataDir: paths.root };
-  const pki = await createMemoryPki(servingNames(options), context.clock.wallMs());
+  const given = { ...LOCAL_DEFAULTS, ...record.server, dataDir: paths.root };
+  const pki = await createMemoryPki(servingNames(given), context.clock.wallMs());
+  writeFileSync(cluster.authority, pki.ca.certificate);
+  const options = { ...given, ...locateFiles(record, cluster) };
+  const notices: string[] = [];
+  checkApiFeatures({ ...options, workloads: true });
+  checkApiFiles(options, (message) => notices.push(`warning: ${message}`));
+  const ofAudit = auditWarning(options);
+  if (ofAudit !== undefined) notices.push(`warning: ${ofAudit}`);
+  else if (options.auditLogPath === cluster.auditLog)
+    notices.push(`The audit log is ${cluster.auditLog}. \`kind export logs\` copies it.`);
   return startService(context.logger, async (defer) => {
     const server = await startMemoryCluster(
       {
@@ -54,7 +66,7 @@ export async function startKindServer(
     );
     defer(() => server.close());
     defer(() => writeFileSync(cluster.notesFile, images.unused().join('\n')));
-    const notices = record.server.certManager === true ? [CERT_MANAGER_NOTICE] : [];
+    if (record.server.certManager === true) notices.push(CERT_MANAGER_NOTICE);
     for (const port of record.ports) {
       notices.push(
         images.level === 'isolated'

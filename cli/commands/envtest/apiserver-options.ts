@@ -3,23 +3,33 @@ import { isIP } from 'node:net';
 import { parseDuration } from '../../../apiserver/cel';
 import { gateProblem, isLackedFeature, type KubernetesVersion } from '../../../apiserver/features';
 import type { ApiServerLimits } from '../../../apiserver/limits';
-import { flagName } from '../../../base/arguments/settings';
+import { flagName, type GivenOptions, type Setting } from '../../../base/arguments/settings';
 import { CommandError } from '../../../base/failure';
 import { formatAddress } from '../../../base/node';
-import type { FrontProxyOptions } from '../../../runtime/apiserver/front-proxy';
 import type { ApiServerStandInOptions } from '../../../testing/envtest/start-apiserver';
-import { EXTERNAL_AUTH_SETTINGS } from '../../../setup/settings/external-auth-settings';
-import type {
-  AccessOptions,
-  ApiFileOptions,
-  ExternalAuthOptions,
-  LogOptions,
-} from '../../../setup/settings/options';
-import { ACCESS_SETTINGS } from '../../../setup/settings/settings';
+import type { AccessOptions, LogOptions } from '../../../setup/settings/options';
+import {
+  ACCESS_SETTINGS,
+  API_SETTINGS,
+  FRONT_PROXY_SETTINGS,
+} from '../../../setup/settings/settings';
 import type { GoFlags } from '../../flags/go/go-flags';
 import { toggleOf } from '../../flags/parsers';
+import { APISERVER_FLAGS } from './flags/apiserver-flags';
 
 type Warn = (message: string) => void;
+
+const SETTINGS = { ...API_SETTINGS, ...FRONT_PROXY_SETTINGS };
+
+/** The settings of keelson that kube-apiserver has too. {@link honouredGates} reads the gates. */
+const SHARED = Object.entries(SETTINGS)
+  .map(([name, setting]) => {
+    return { name, setting, flag: name === 'tokenFile' ? 'token-auth-file' : flagName(name) };
+  })
+  .filter(({ name, flag }) => name !== 'featureGates' && flag in APISERVER_FLAGS.honoured);
+
+/** The flags that {@link settingsOf} reads. */
+export const SETTING_FLAGS: readonly string[] = SHARED.map(({ flag }) => flag);
 
 /** Throws a `CommandError` for a missing or unusable flag. */
 export function standInOptionsOf(flags: GoFlags, warn: Warn): ApiServerStandInOptions {
@@ -37,24 +47,21 @@ export function standInOptionsOf(flags: GoFlags, warn: Warn): ApiServerStandInOp
     serviceAccountKeyFiles: required(flags, 'service-account-key-file'),
     serviceAccountSigningKeyFile: required(flags, 'service-account-signing-key-file').at(-1) ?? '',
     apiAudiences: flags.all('api-audiences'),
-    serviceClusterIpRange: flags.text('service-cluster-ip-range') ?? '10.0.0.0/24',
-    enableAdmissionPlugins: flags.all('enable-admission-plugins'),
-    disableAdmissionPlugins: flags.all('disable-admission-plugins'),
+    serviceClusterIpRange: '10.0.0.0/24',
     limits: limitsOf(flags),
+    requestheaderAllowedNames: [],
+    requestheaderUsernameHeaders: [],
+    requestheaderUidHeaders: [],
+    requestheaderGroupHeaders: [],
+    requestheaderExtraHeadersPrefix: [],
+    ...settingsOf(flags),
     ...accessOf(flags, warn),
-    ...externalAuthOf(flags),
-    ...auditOf(flags),
-    ...frontProxyOf(flags),
     ...defined({
-      admissionControlConfigFile: flags.text('admission-control-config-file'),
       advertiseAddress: ipAddress(flags, 'advertise-address'),
       apiserverCount: nonZero(flags.count('apiserver-count')),
-      enablePriorityAndFairness: flags.bool('enable-priority-and-fairness'),
       tlsCertFile: flags.text('tls-cert-file'),
       tlsPrivateKeyFile: flags.text('tls-private-key-file'),
       clientCaFile: flags.text('client-ca-file'),
-      tokenFile: flags.text('token-auth-file'),
-      encryptionProviderConfig: flags.text('encryption-provider-config'),
       etcdCafile: flags.text('etcd-cafile'),
       etcdCertfile: flags.text('etcd-certfile'),
       etcdKeyfile: flags.text('etcd-keyfile'),
@@ -111,7 +118,8 @@ function etcdUrl(text: string, flags: GoFlags): string {
   throw new CommandError(`--etcd-servers must be http or https URLs, got ${text}.`);
 }
 
-function accessOf(flags: GoFlags, warn: Warn): AccessOptions {
+/** The authorizers, and whether anonymous requests are served. It overrides {@link settingsOf}. */
+export function accessOf(flags: GoFlags, warn: Warn): AccessOptions {
   const modes = flags.all('authorization-mode');
   // The Node authorizer only grants permissions, so leaving it out is safe.
   const others = modes.filter((mode) => mode !== 'Node');
@@ -137,42 +145,23 @@ function accessOf(flags: GoFlags, warn: Warn): AccessOptions {
   };
 }
 
-/** Reads the settings of external authentication, which are named after kube-apiserver's flags. */
-function externalAuthOf(flags: GoFlags): ExternalAuthOptions {
-  const entries = Object.entries(EXTERNAL_AUTH_SETTINGS).map(([name, { kind }]) => {
-    const text = flags.text(flagName(name));
-    if (text === undefined || kind === 'text' || kind === 'file') return [name, text];
-    if (kind !== 'interval') return [name, flags.all(flagName(name))];
-    return [name, Number(parseDuration(text)?.nanos) / 1e6];
-  });
-  return defined(Object.fromEntries(entries) as ExternalAuthOptions);
+/** The settings that the flags give, without defaults. */
+export function settingsOf(flags: GoFlags): GivenOptions<typeof SETTINGS> {
+  const entries = SHARED.map(({ name, flag, setting }) => [name, valueOf(flags, flag, setting)]);
+  return defined(Object.fromEntries(entries) as GivenOptions<typeof SETTINGS>);
 }
 
-function auditOf(flags: GoFlags): ApiFileOptions {
-  return {
-    auditLogMaxsize: nonZero(flags.count('audit-log-maxsize')) ?? 100,
-    auditLogMaxbackup: flags.count('audit-log-maxbackup') ?? 0,
-    ...defined({
-      auditLogPath: flags.text('audit-log-path'),
-      auditPolicyFile: flags.text('audit-policy-file'),
-    }),
-  };
+function valueOf(flags: GoFlags, flag: string, { kind, min }: Setting): unknown {
+  const text = flags.text(flag);
+  if (text === undefined || kind === 'text' || kind === 'file') return text;
+  if (kind === 'boolean') return flags.bool(flag);
+  if (kind === 'integer') return min === 1 ? nonZero(flags.count(flag)) : flags.count(flag);
+  if (kind === 'interval') return Number(parseDuration(text)?.nanos) / 1e6;
+  return flags.all(flag);
 }
 
-function frontProxyOf(flags: GoFlags): FrontProxyOptions {
-  return defined({
-    proxyClientCertFile: flags.text('proxy-client-cert-file'),
-    proxyClientKeyFile: flags.text('proxy-client-key-file'),
-    requestheaderClientCaFile: flags.text('requestheader-client-ca-file'),
-    requestheaderAllowedNames: flags.all('requestheader-allowed-names'),
-    requestheaderUsernameHeaders: flags.all('requestheader-username-headers'),
-    requestheaderUidHeaders: flags.all('requestheader-uid-headers'),
-    requestheaderGroupHeaders: flags.all('requestheader-group-headers'),
-    requestheaderExtraHeadersPrefix: flags.all('requestheader-extra-headers-prefix'),
-  });
-}
-
-function limitsOf(flags: GoFlags): Partial<ApiServerLimits> {
+/** The limits that the flags give, without defaults. */
+export function limitsOf(flags: GoFlags): Partial<ApiServerLimits> {
   const inFlight = (name: string): number | undefined =>
     flags.count(name) === 0 ? Number.MAX_SAFE_INTEGER : flags.count(name);
   const timeoutNanos = Number(parseDuration(flags.text('request-timeout') ?? '0')?.nanos);

@@ -66,8 +66,9 @@ kubeadmConfigPatches:
   nodeRegistration: {kubeletExtraArgs: [{name: register-with-taints, value: "gpu=1:NoSchedule"}]}
 - |
   kind: ClusterConfiguration
+  networking: {dnsDomain: a}
   apiServer: {extraArgs: {oidc-client-id: a, enable-admission-plugins: "NodeRestriction,AlwaysPullImages"}}`;
-  const { nodes, server, warnings } = plan(config, {
+  const { nodes, server, warnings, apiFlags } = plan(config, {
     image: 'localhost:5000/node:v1.36.1@sha256:1',
   });
   t.strictSame(
@@ -80,9 +81,9 @@ kubeadmConfigPatches:
   t.has(server, {
     bindAddress: '127.0.0.1',
     port: 7443,
-    enableAdmissionPlugins: ['AlwaysPullImages'],
   });
-  t.match(warnings.join('\n'), /^.*apiServerAddress.*\n.*NoSuchGate.*\n.*oidc-client-id.*$/);
+  t.strictSame(apiFlags[0], ['oidc-client-id', 'a']);
+  t.match(warnings.join('\n'), /^.*apiServerAddress.*\n.*NoSuchGate.*\n.*dnsDomain.*$/);
   const older = plan(config, { image: 'kindest/node:v1.35.0' });
   t.strictSame(older.nodes[1]?.taints, []);
   t.match(older.warnings.at(-1), 'JoinConfiguration for kubeadm.k8s.io/v1beta4');

@@ -17,6 +17,7 @@ import { withPullVariable } from '../../flags/pull-variable';
 import { fetchFindings, isFailure, needsFindings } from '../findings/findings';
 import { startDetached } from '../up/detach';
 import { printError, printErrorLines } from '../../output/print';
+import { withApiFlags } from './api-flags';
 import { exportKubeconfig, type Call } from './call';
 import { loadFromTool } from './load';
 
@@ -48,7 +49,7 @@ async function recordOf({ flags, settings, kubeconfig }: Call): Promise<ClusterR
   const ips = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.map((each) => each.address),
   );
-  const plan = planCluster(text, { ...settings, name, image }, ips);
+  const plan = withApiFlags(planCluster(text, { ...settings, name, image }, ips));
   const { cwd = '/' } = settings;
   const server = withPullVariable({ ...settings, ...plan.server });
   return { ...plan, server, cwd, kubeconfigs: kubeconfig.files };

@@ -10,6 +10,11 @@ import { removeFolder } from '../../../testing/command/remove-folder';
 import { programsLayer, savedEntries, tarOf } from '../../../testing/images/archive/test-support';
 import { testAt } from '../../../testing/images/test-support';
 import { clientOf, installKind } from '../../../testing/kind/test-support';
+import {
+  admissionText,
+  eventLimits,
+  podSecurity,
+} from '../../differential/apiserver/pod-security/files';
 import { waitFor } from '../../fault-injection/harness/processes';
 
 const CONFIG = `
@@ -122,4 +127,48 @@ t.test('a server that has died fails --fail-on-findings', async (t) => {
   const stderr = /"kind" lost its server.*the cluster is deleted, but/s;
   t.match(await attempt('delete cluster -q'), { code: 1, stderr });
   t.same(await attempt('delete cluster -q'), { code: 0, stdout: '', stderr: '' });
+});
+
+const HARDENED = `
+kind: Cluster
+apiVersion: kind.x-k8s.io/v1alpha4
+nodes:
+- extraMounts: [{hostPath: ., containerPath: /etc/config}]
+  kubeadmConfigPatches:
+  - |
+    kind: ClusterConfiguration
+    apiServer:
+      extraVolumes: [{name: config, hostPath: /etc/config, mountPath: /config}]
+      extraArgs:
+        admission-control-config-file: /config/admission.yaml
+        enable-admission-plugins: NodeRestriction,AlwaysPullImages,EventRateLimit
+        audit-policy-file: /config/audit.yaml
+        audit-log-path: /var/log/audit.log
+        service-account-issuer: kubernetes.default.svc`;
+
+t.test("the API server has the configuration's flags and files", async (t) => {
+  const { home, kind, attempt } = await install(t, '--image-level shared');
+  const policy = '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata}]}';
+  writeFileSync(join(home, 'audit.yaml'), policy);
+  const missing = await attempt('create cluster --config=-', HARDENED);
+  t.match(missing, { code: 1, stderr: /admission.yaml: ENOENT/ });
+  const plugins = [
+    // Not even the system's Pods are exempt.
+    { name: 'PodSecurity', configuration: podSecurity({ defaults: { enforce: 'baseline' } }) },
+    { name: 'EventRateLimit', configuration: eventLimits({ type: 'Server', qps: 1, burst: 1 }) },
+    { name: 'ImagePolicyWebhook', path: 'none' },
+  ];
+  writeFileSync(join(home, 'admission.yaml'), admissionText({ plugins }));
+  const { stderr } = await kind('create cluster --config=-', HARDENED);
+  t.match(stderr.match(/warning.*/g)?.join(), /^[^,]*"ImagePolicyWebhook" has no effect[^,]*$/);
+  const { send, runPod } = clientOf(home);
+  const privileged = { image: 'a:1', securityContext: { privileged: true } };
+  await t.rejects(runPod('privileged', privileged), /violates PodSecurity/);
+  t.equal((await runPod('usual', { image: 'a:1' })).spec.containers[0]?.imagePullPolicy, 'Always');
+  t.match(
+    await send('/api/v1/namespaces/default/serviceaccounts/default/token', { spec: {} }),
+    '["kubernetes.default.svc"]',
+  );
+  await kind('export logs logs');
+  t.match(readFileSync(join(home, 'logs/audit.log'), 'utf8'), '"name":"privileged"');
 });

@@ -56,7 +56,8 @@ t.test('each kind of file is as strict as in kube-apiserver, or stricter', (t) =
 t.test('a file with mistakes has the effect that it has in kube-apiserver', (t) => {
   const context = { clock: new ManualClock(), logger: nullLogger, signal: undefined };
   const hook = (title: string) =>
-    followWebhookTarget(sample('authorization-webhook-config-file', title), context)().headers;
+    followWebhookTarget({ file: sample('authorization-webhook-config-file', title) }, context)()
+      .headers;
   t.same(hook('no mistake'), { authorization: 'Bearer secret' });
   t.same(hook('wrong case Users'), {}, 'no credentials without the user');
   const rules = 'rules: [{level: Request, only: [list]}]';
@@ -78,7 +79,7 @@ t.test('servers log the warnings, and a supervisor shows them', async (t) => {
   const log = (line: string): void => void lines.push(line);
   const context = { clock: new ManualClock(), logger: { ...nullLogger, warn: log } };
   const hook = sample('authorization-webhook-config-file', 'unknown owner');
-  followWebhookTarget(hook, { ...context, signal: undefined });
+  followWebhookTarget({ file: hook }, { ...context, signal: undefined });
   const audit = {
     ...DEFAULTS,
     auditPolicyFile: sample('audit-policy-file', 'rules[0].owner'),
