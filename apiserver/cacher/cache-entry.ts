@@ -7,9 +7,11 @@ import type { KubernetesObject } from '../machinery/object';
 import {
   nameOfPath,
   namespaceOfPath,
+  shardHash,
   type EncodedObject,
   type ObjectAttributes,
   type SelectableField,
+  type ShardField,
 } from '../storage/index';
 
 const NO_LABELS: Readonly<Record<string, string>> = {};
@@ -18,10 +20,17 @@ const NO_LABELS: Readonly<Record<string, string>> = {};
 export class FieldSchema {
   readonly extra: readonly SelectableField[];
   readonly places: ReadonlyMap<string, number>;
+  #last = { namespace: '', hash: shardHash('') };
 
   constructor(selectable: readonly SelectableField[]) {
     this.extra = selectable.filter(({ name }) => !name.startsWith('metadata.'));
     this.places = new Map(this.extra.map(({ name }, place) => [name, place]));
+  }
+
+  /** A list asks in key order, so remembering one namespace spares nearly all hashing. */
+  namespaceHash(namespace: string): bigint {
+    if (namespace !== this.#last.namespace) this.#last = { namespace, hash: shardHash(namespace) };
+    return this.#last.hash;
   }
 }
 
@@ -30,6 +39,7 @@ export class CacheEntry implements ObjectAttributes {
   readonly object: EncodedObject;
   readonly labels: Readonly<Record<string, string>>;
   readonly #schema: FieldSchema;
+  readonly #uidHash: bigint;
   /** One value per extra field; undefined if the resource has none. */
   readonly #values: readonly string[] | undefined;
 
@@ -37,6 +47,7 @@ export class CacheEntry implements ObjectAttributes {
     this.object = object;
     this.labels = parsed.metadata.labels ?? NO_LABELS;
     this.#schema = schema;
+    this.#uidHash = shardHash(parsed.metadata.uid ?? '');
     this.#values =
       schema.extra.length === 0 ? undefined : schema.extra.map((field) => field.valueOf(parsed));
   }
@@ -52,6 +63,10 @@ export class CacheEntry implements ObjectAttributes {
   /** The entry serves as its own field map, which saves one allocation per cached object. */
   get fields(): Pick<CacheEntry, 'get'> {
     return this;
+  }
+
+  hashOf(field: ShardField): bigint {
+    return field === 'uid' ? this.#uidHash : this.#schema.namespaceHash(namespaceOfPath(this.path));
   }
 
   /** The value of a selectable field; undefined for one the resource does not have. */

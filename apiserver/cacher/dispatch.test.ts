@@ -9,6 +9,7 @@ import {
   listing,
   selecting,
   settled,
+  shardOf,
 } from '../storage/conformance/harness';
 import { everything, type WatchRequest } from '../storage/index';
 import type { CacheWatcher } from './cache-watcher';
@@ -17,6 +18,7 @@ import { Dispatcher } from './dispatch';
 import type { ExactTerms } from './exact-terms';
 import { DEFAULT_CACHER_LIMITS } from './limits';
 import { makeCached } from './test-support/cached-subject';
+import { changeAt } from './test-support/entries';
 
 const WATCHERS = 3000;
 
@@ -124,5 +126,33 @@ t.test('a watcher that needs a label is offered only the changes that have it (K
   t.same(offeredTo('ns/x', {}, { a: '' }), ['!a in all', 'a in ns']);
   dispatcher.clear();
   t.same(offeredTo('ns/x', {}, { a: '' }), []);
+  t.end();
+});
+
+t.test('a change is offered only to the shards near its hash (K23)', (t) => {
+  const terms = { ofWatch: () => undefined, ofChange: () => [] } as unknown as ExactTerms;
+  const dispatcher = new Dispatcher(terms);
+  const change = changeAt(2, 0, 'ns/a');
+  let offered: string[] = [];
+  for (const namespace of [undefined, 'ns', 'other']) {
+    for (let index = 0; index < 64; index++) {
+      const predicate = selecting('', '', shardOf(index, 64));
+      const isIn = change.current !== undefined && predicate.matchesAttributes(change.current);
+      dispatcher.add({
+        request: { scope: { namespace, name: undefined }, predicate },
+        offer: () => offered.push(`${namespace ?? 'all'} ${String(isIn)}`) > 0,
+      } as unknown as CacheWatcher);
+    }
+  }
+  const offers = (): string[] => {
+    offered = [];
+    finish(dispatcher.dispatch([change]));
+    return offered;
+  };
+  t.same(offers(), ['all true', 'ns true']);
+  for (const watcher of dispatcher.watchers().slice(0, 64)) dispatcher.remove(watcher);
+  t.same(offers(), ['ns true']);
+  dispatcher.clear();
+  t.same(offers(), []);
   t.end();
 });

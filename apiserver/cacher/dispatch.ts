@@ -1,15 +1,16 @@
 /**
  * Dispatches changes to the watchers that may match them (K19, K20, K23). Each watcher is indexed
- * by its most selective term: a name, an indexed field, a label's value or key, a namespace, or
- * everything. A change looks up only the terms of the object's old and new states, so ten thousand
- * watchers of one node's pods each add no cost to changes on other nodes.
+ * by its most selective term: a name, an indexed field, a label's value or key, a shard, a
+ * namespace, or everything. A change looks up only the terms of the object's old and new states, so
+ * ten thousand watchers of one node's pods each add no cost to changes on other nodes.
  */
 import type { Work } from '../../base/async/scheduler';
-import { namespaceOfPath, scopePrefix } from '../storage/index';
+import { namespaceOfPath, scopePrefix, SHARD_FIELDS } from '../storage/index';
 import type { CacheEntry } from './cache-entry';
 import type { CacheWatcher } from './cache-watcher';
 import type { ChangeEvent } from './change-event';
 import type { ExactTerms } from './exact-terms';
+import { bucketOf, bucketsOf } from './shard-buckets';
 import { ValueIndex } from './value-index';
 
 /** Where a watcher is registered: under each of `values` of a key of one index. */
@@ -32,6 +33,8 @@ export class Dispatcher {
   readonly #byLabel = new ValueIndex<CacheWatcher>();
   /** By a label's key, and then by the watcher's namespace, which is empty for all. */
   readonly #byLabelKey = new ValueIndex<CacheWatcher>();
+  /** By the hashed field, and then by bucket. */
+  readonly #byShard = new ValueIndex<CacheWatcher>();
   readonly #byTerm = new ValueIndex<CacheWatcher>();
   readonly #all = new Set<CacheWatcher>();
   #dispatches = 0;
@@ -71,6 +74,7 @@ export class Dispatcher {
     this.#current = undefined;
     for (const each of [this.#all, this.#everything]) each.clear();
     for (const each of [this.#byScope, this.#byLabel, this.#byLabelKey, this.#byTerm]) each.clear();
+    this.#byShard.clear();
     return all;
   }
 
@@ -117,16 +121,24 @@ export class Dispatcher {
     if (this.#byScope.hasKey(NAMESPACE)) {
       yield* this.#byScope.members(NAMESPACE, [namespaceOfPath(change.path)]);
     }
-    if (change.previous !== undefined) yield* this.#byLabels(change.previous, change.path);
-    if (change.current !== undefined) yield* this.#byLabels(change.current, change.path);
+    if (change.previous !== undefined) yield* this.#byState(change.previous, change.path);
+    if (change.current !== undefined) yield* this.#byState(change.current, change.path);
   }
 
-  *#byLabels(entry: CacheEntry, path: string): IterableIterator<CacheWatcher> {
+  *#byState(entry: CacheEntry, path: string): IterableIterator<CacheWatcher> {
     for (const [key, value] of Object.entries(entry.labels)) {
       if (this.#byLabel.hasKey(key)) yield* this.#byLabel.members(key, [value]);
       if (this.#byLabelKey.hasKey(key)) {
         yield* this.#byLabelKey.members(key, ['', namespaceOfPath(path)]);
       }
+    }
+    for (const field of SHARD_FIELDS) {
+      if (!this.#byShard.hasKey(field)) continue;
+      const hash = entry.hashOf(field);
+      yield* this.#byShard.members(field, [
+        bucketOf('', hash),
+        bucketOf(namespaceOfPath(path), hash),
+      ]);
     }
   }
 
@@ -141,6 +153,9 @@ export class Dispatcher {
     const keyed = predicate.labels.find(({ operator }) => NEEDS_KEY.has(operator));
     if (keyed !== undefined)
       return { index: this.#byLabelKey, key: keyed.key, values: [namespace] };
+    const { shard } = predicate;
+    if (shard !== undefined)
+      return { index: this.#byShard, key: shard.field, values: bucketsOf(namespace, shard) };
     if (namespace === '') return undefined;
     return { index: this.#byScope, key: NAMESPACE, values: [namespace] };
   }

@@ -12,6 +12,7 @@ import {
   replacePod,
   selecting,
   settled,
+  shardOf,
   WatchReader,
 } from '../storage/conformance/harness';
 import type { Scope } from '../storage/index';
@@ -207,6 +208,7 @@ t.test('K23: dispatch by index delivers exactly what each selection sees', async
   const selections = [
     { predicate: selecting('') },
     { predicate: selecting('app=a1') },
+    ...[0, 1].map((index) => ({ predicate: selecting('', '', shardOf(index, 2)) })),
     { predicate: selecting('app in (a1,a2)') },
     { predicate: selecting('app!=a1') },
     { predicate: selecting('', 'spec.nodeName=node1') },
@@ -224,7 +226,11 @@ t.test('K23: dispatch by index delivers exactly what each selection sees', async
     const path = `n${String(random.below(2))}/p${String(random.below(4))}`;
     const labels = { app: `a${String(random.below(3))}` };
     if (random.below(4) === 0) await deletePod(storage, path).catch(() => undefined);
-    else await replacePod(storage, path, { labels, node: `node${String(random.below(3))}` });
+    else {
+      // A new uid under the same name moves the object to another shard.
+      const uid = `${random.below(1000)}-uid`;
+      await replacePod(storage, path, { labels, uid, node: `node${String(random.below(3))}` });
+    }
   }
   await settled();
   for (const [i, selection] of selections.entries()) {

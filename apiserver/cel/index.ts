@@ -17,6 +17,7 @@ export { estimateCost } from './cost';
 export { Evaluator } from './evaluate';
 export { escapedName, plainName } from './field-names';
 export { functionNames } from './functions';
+export { parseExpression } from './parser';
 export { CostExceeded } from './program/meter';
 export type { Scope } from './program/step';
 export { resultLiterals, type StringLiteral } from './result-literals';
@@ -26,8 +27,10 @@ export {
   failureText,
   mentions,
   ProgramError,
+  qualifiedName,
   RESERVED_WORDS,
   selectsField,
+  type Node,
 } from './syntax';
 export {
   EvaluationError,

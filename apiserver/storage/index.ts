@@ -9,6 +9,7 @@ export {
   type SelectableField,
   type SelectionPredicate,
 } from './selection-predicate';
+export { SHARD_FIELDS, shardHash, type HashRange, type Shard, type ShardField } from './shard';
 export { continueExpired, TooLargeToStore, translated } from './errors';
 export { KvStorage } from './kv-storage';
 export { isNearMiss, type Builtin } from './encrypted-resources';

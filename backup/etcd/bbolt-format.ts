@@ -28,10 +28,3 @@ export const LEAF = 2;
 export const META = 4;
 export const FREELIST = 16;
 export const IS_BUCKET = 1;
-
-/** The checksum of a meta page's fields. */
-export function fnv1a(bytes: Uint8Array): bigint {
-  let hash = 0xcbf29ce484222325n;
-  for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
-  return hash;
-}

@@ -6,7 +6,8 @@
 import { assert } from '../../base/assert';
 import { copyBytes, viewOf } from '../../base/encoding/bytes';
 import { writeU64 } from '../../base/encoding/safe-integer';
-import { BRANCH, BUCKET_BYTES, ELEMENT_BYTES, fnv1a, FREELIST, HEADER_BYTES } from './bbolt-format';
+import { fnv1a64 } from '../../base/encoding/fnv';
+import { BRANCH, BUCKET_BYTES, ELEMENT_BYTES, FREELIST, HEADER_BYTES } from './bbolt-format';
 import { IS_BUCKET, LEAF, MAGIC, META, VERSION } from './bbolt-format';
 
 /** Where the first meta page has unused space. bbolt clears it at its first commit. */
@@ -217,5 +218,5 @@ function writeMeta(page: Buffer, id: number, root: number, pages: number): void 
   meta.writeBigUInt64LE(BigInt(FREELIST_PAGE), 32);
   meta.writeBigUInt64LE(BigInt(pages), 40);
   meta.writeBigUInt64LE(BigInt(id), 48);
-  meta.writeBigUInt64LE(fnv1a(meta.subarray(0, 56)), 56);
+  meta.writeBigUInt64LE(fnv1a64(meta.subarray(0, 56)), 56);
 }

@@ -1,6 +1,7 @@
 /** Reads a bbolt database. Only meta pages have checksums, so all references are checked. */
 import { compareBytes } from '../../base/encoding/bytes';
-import { BRANCH, BUCKET_BYTES, ELEMENT_BYTES, fnv1a, HEADER_BYTES } from './bbolt-format';
+import { fnv1a64 } from '../../base/encoding/fnv';
+import { BRANCH, BUCKET_BYTES, ELEMENT_BYTES, HEADER_BYTES } from './bbolt-format';
 import { IS_BUCKET, LEAF, MAGIC, META_BYTES, VERSION, type BboltEntry } from './bbolt-format';
 
 /** The bytes of a database. */
@@ -172,7 +173,7 @@ function readMeta(file: BboltFile, id: number, offset: number): Meta {
   const version = meta.readUInt32LE(4);
   const pageSize = meta.readUInt32LE(8);
   const isIntact =
-    meta.readUInt32LE(0) === MAGIC && meta.readBigUInt64LE(56) === fnv1a(meta.subarray(0, 56));
+    meta.readUInt32LE(0) === MAGIC && meta.readBigUInt64LE(56) === fnv1a64(meta.subarray(0, 56));
   if (!isIntact || pageSize < HEADER_BYTES + META_BYTES || pageSize > PAGE_BYTES_MAX) {
     throw new RangeError(`meta page ${id} is invalid`);
   }

@@ -24,7 +24,9 @@ export class HastyRetries implements Detector {
     const { client, target, action, timeMs } = seen;
     // Creates without a name may all be different.
     if (action === 'create' && target.name === '') return;
-    const selectors = ['labelSelector', 'fieldSelector'].map((it) => clipped(query.get(it) ?? ''));
+    const selectors = ['labelSelector', 'fieldSelector', 'shardSelector'].map((it) =>
+      clipped(query.get(it) ?? ''),
+    );
     const key = [sightingKey(seen), action, ...selectors].join('\0');
     if (!isFailure) {
       this.#runs.onSuccess(key);

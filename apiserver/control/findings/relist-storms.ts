@@ -51,7 +51,7 @@ export class RelistStorms implements Detector {
 }
 
 function keyOf(sighting: Sighting, query: URLSearchParams): string {
-  const selectors = ['labelSelector', 'fieldSelector'].map((name) =>
+  const selectors = ['labelSelector', 'fieldSelector', 'shardSelector'].map((name) =>
     clipped(query.get(name) ?? ''),
   );
   return [sightingKey(sighting), ...selectors].join('\0');

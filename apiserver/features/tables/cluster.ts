@@ -14,6 +14,7 @@ export const CLUSTER_GATES = {
   PreferSameTrafficDistribution: { '1.33': 'off', '1.34': 'on', '1.35': 'locked' },
   RelaxedServiceNameValidation: { '1.34': 'off', '1.36': 'on', '1.37': 'locked' },
   ServiceCIDRStatusFieldWiping: { '1.36': 'on' },
+  ShardedListAndWatch: { '1.36': 'off', '1.38': 'on' },
   StrictIPCIDRValidation: { '1.33': 'off', '1.36': 'on', '1.38': 'locked' },
   TokenRequestServiceAccountUIDValidation: { '1.34': 'fixedOn' },
   VolumeAttributesClass: { '1.32': 'off', '1.34': 'fixedOn', '1.36': 'locked' },
@@ -31,6 +32,10 @@ export const CLUSTER_CHANGES = {
   ArchitectureAndDefaultColumns: '1.36',
   /** A list with a malformed resourceVersion is a 400, not a 500. */
   BadListVersionIsBadRequest: '1.33',
+  /** A malformed shard selector is a 400, not a 500. */
+  BadShardIsBadRequest: '1.38',
+  /** Lists of custom resources and of metadata have `shardInfo` too. */
+  ShardInfoInAllLists: '1.38',
   /** A watch whose initial events end with a bookmark can be a Table. */
   WatchListAsTable: '1.34',
   /** The watch cache serves later pages, and ignores their limit at resourceVersion 0. */

@@ -107,7 +107,7 @@ const DEFAULTS: Readonly<Record<KubernetesVersion, Record<'fixedOn' | 'fixedOff'
     fixedOff: `
       CRIListStreaming ControllerManagerReleaseLeaderElectionLockOnExit DRAResourcePoolStatus
       DRAWorkloadResourceClaims ManifestBasedAdmissionControlConfig NativeHistograms
-      PodLevelResourceManagers PodsAPI ShardedListAndWatch TopologyAwareWorkloadScheduling
+      PodLevelResourceManagers PodsAPI TopologyAwareWorkloadScheduling
       WorkloadAwarePreemption`,
   },
   '1.37': {
@@ -128,7 +128,7 @@ const DEFAULTS: Readonly<Record<KubernetesVersion, Record<'fixedOn' | 'fixedOff'
       AllocatorPoolBufferCap CRIListStreaming ClientsAllowConnectionPool
       ClientsAllowConnectionPoolFailureAvoidance ConsistentGetFromCache DefaultPodSysctls
       KubeProxyNFTablesLocalhostNodePorts OpenAPIV2LazyBuild SchedulerPreQueueingHints
-      ShardedListAndWatch WatchCacheStallResume WatchFromStorageWithoutPrevKV
+      WatchCacheStallResume WatchFromStorageWithoutPrevKV
       WatchListClientConcurrentDecoding WindowsCPUAndMemoryAffinity`,
     fixedOff: `
       CSIGlobalMountReconstruction CertificateSigningRequestMLDSA

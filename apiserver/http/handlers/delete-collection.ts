@@ -33,5 +33,6 @@ export async function handleDeleteCollection(
   const isCleanup = parts.isOwn(context.request) && context.request.query.has('unadmitted');
   const store = isCleanup ? resource.store.withoutAdmission() : resource.store;
   const deleted = await store.deleteCollection(list, options, writeContext(context, options));
-  return showList(context, representation, { list: deleted, resource, parts });
+  const { shard } = selection.predicate;
+  return showList(context, representation, { list: deleted, shard, resource, parts });
 }

@@ -5,7 +5,7 @@ import type { Eventual } from '../../../base/async/eventual';
 import type { ApiResponse } from '../../machinery/api-handler';
 import { encodeJson } from '../../machinery/json';
 import { failOnBadResourceVersion, type ListOptions } from '../../machinery/list-options';
-import { apiVersionOf, isEventResource } from '../../machinery/object';
+import { apiVersionOf, isEventResource, type JsonObject } from '../../machinery/object';
 import {
   hidesAnnotations,
   partialObjectMetadata,
@@ -13,7 +13,7 @@ import {
   tableRow,
   type TableVersion,
 } from '../../machinery/table';
-import { metadataJson, withoutKind, type StoredList } from '../../storage';
+import { metadataJson, withoutKind, type Shard, type StoredList } from '../../storage';
 import type { ListDocument } from '../encoding/list-encoders';
 import { listResponse } from '../encoding/list-response';
 import { ALL_FORMS, checkPartialKind, type Representation } from '../encoding/negotiate';
@@ -21,6 +21,7 @@ import type { ResourceRequestContext } from '../request-context';
 import { representationFor } from '../encoding/respond';
 import { readerOf, type HandlerParts, type ServedResource } from '../served-resource';
 import { listSelection, readSelection } from './selection';
+import { shardText } from './shard-selector';
 import { includeObjectOf, listMetadata } from './show';
 
 /** Responds with the selected objects. */
@@ -44,7 +45,8 @@ export async function handleList(
     flow: context.flow,
     signal: context.signal,
   });
-  return showList(context, representation, { list, resource, parts });
+  const { shard } = selection.predicate;
+  return showList(context, representation, { list, shard, resource, parts });
 }
 
 /** Whether Kubernetes 1.32 serves a list at a resourceVersion from its watch cache. */
@@ -60,21 +62,34 @@ export function showList(
   representation: Representation,
   answer: {
     readonly list: StoredList;
+    readonly shard: Shard | undefined;
     readonly resource: ServedResource;
     readonly parts: HandlerParts;
   },
 ): Eventual<ApiResponse> {
-  const { list, resource, parts } = answer;
+  const { list, shard, resource, parts } = answer;
   const { form } = representation;
   checkPartialKind(form, 'list');
+  const isPlain = form.kind === 'object' && resource.definition.custom === undefined;
+  const echoesShard =
+    shard !== undefined && (isPlain || parts.types.gates.isEnabled('ShardInfoInAllLists'));
+  const metadata = {
+    ...listMetadata(list),
+    ...(echoesShard && { shardInfo: { selector: shardText(shard) } }),
+  };
   switch (form.kind) {
     case 'object':
-      return listResponse(context, representation, objectList(list, resource));
+      return listResponse(context, representation, objectList(list, metadata, resource));
     case 'partial':
-      return listResponse(context, representation, metadataList(list, resource, form.version));
+      return listResponse(
+        context,
+        representation,
+        metadataList(list, metadata, resource, form.version),
+      );
     case 'table': {
       const table = {
         printer: resource.printer,
+        // Kubernetes leaves the shard out of a Table.
         metadata: listMetadata(list),
         includeObject: includeObjectOf(context.request.query),
         version: form.version,
@@ -92,13 +107,17 @@ export function showList(
 }
 
 /** Items leave out kind and apiVersion unless they are custom (K9). */
-function objectList(list: StoredList, { definition }: ServedResource): ListDocument {
+function objectList(
+  list: StoredList,
+  metadata: JsonObject,
+  { definition }: ServedResource,
+): ListDocument {
   const isCustom = definition.custom !== undefined;
   return {
     head: {
       kind: definition.listKind,
       apiVersion: apiVersionOf(definition),
-      metadata: { ...(isCustom ? { continue: '' } : {}), ...listMetadata(list) },
+      metadata: { ...(isCustom ? { continue: '' } : {}), ...metadata },
     },
     itemsField: 'items',
     items: list.items,
@@ -112,11 +131,12 @@ const CLOSING_BRACE = encodeJson({}).subarray(1);
 /** The metadata is cut from the stored bytes, unless the kind has annotations to hide. */
 function metadataList(
   list: StoredList,
+  metadata: JsonObject,
   { definition }: ServedResource,
   version: TableVersion,
 ): ListDocument {
   const apiVersion = `meta.k8s.io/${version}`;
-  const head = { kind: 'PartialObjectMetadataList', apiVersion, metadata: listMetadata(list) };
+  const head = { kind: 'PartialObjectMetadataList', apiVersion, metadata };
   const document = { head, itemsField: 'items', items: list.items } as const;
   if (hidesAnnotations({ apiVersion: apiVersionOf(definition), kind: definition.kind })) {
     return {

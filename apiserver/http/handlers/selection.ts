@@ -22,6 +22,7 @@ import {
 } from '../../storage';
 import type { ResourceRequestContext } from '../request-context';
 import type { HandlerParts, ServedResource } from '../served-resource';
+import { requestedShard } from './shard-selector';
 
 /** The range of objects to read, and the filter to apply to them. */
 export interface Selection {
@@ -52,8 +53,11 @@ export function readSelection(
   const fields = parseFieldTerms(sent.fieldSelector);
   const options = checkedListOptions(sent, { isWatchListEnabled: gates.isEnabled('WatchList') });
   checkFieldsSelectable(fields, selectable, definition.builtin?.unknownFieldText);
-  const isEverything = labels.length === 0 && fields.length === 0;
-  const predicate = isEverything ? everything : selectionPredicate({ labels, fields, selectable });
+  const shard = requestedShard(request.query, gates);
+  const isEverything = labels.length === 0 && fields.length === 0 && shard === undefined;
+  const predicate = isEverything
+    ? everything
+    : selectionPredicate({ labels, fields, shard, selectable });
   if (info.isNamed && fields.length > 0 && predicate.name !== info.name) {
     throw badRequest("fieldSelector metadata.name doesn't match requested name");
   }

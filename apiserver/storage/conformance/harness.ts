@@ -8,6 +8,7 @@ import {
   type SelectableField,
   type SelectionPredicate,
 } from '../selection-predicate';
+import type { Shard } from '../shard';
 import type {
   Freshness,
   ListRequest,
@@ -73,12 +74,23 @@ export function pod(
   };
 }
 
-/** A predicate of both selectors' text. */
-export function selecting(labelSelector: string, fieldSelector = ''): SelectionPredicate {
+/** The shard with this index, of `count` equal ones by uid. */
+export function shardOf(index: number, count: number): Shard {
+  const boundOf = (at: number): bigint => (BigInt(at) << 64n) / BigInt(count);
+  return { field: 'uid', ranges: [{ start: boundOf(index), end: boundOf(index + 1) }] };
+}
+
+/** A predicate of both selectors' text, and a shard. */
+export function selecting(
+  labelSelector: string,
+  fieldSelector = '',
+  shard?: Shard,
+): SelectionPredicate {
   const labels = parseLabelSelector(labelSelector);
   return selectionPredicate({
     labels,
     fields: parseFieldTerms(fieldSelector),
+    shard,
     selectable: POD_FIELDS,
   });
 }

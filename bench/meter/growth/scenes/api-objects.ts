@@ -28,6 +28,13 @@ function watchScene(things: string, queryOf: (index: number) => string): Scene<A
   };
 }
 
+/** One of 256 equal shards. */
+function shardQuery(index: number): string {
+  const bound = (at: number): string => `'0x${at.toString(16).padStart(2, '0')}${'0'.repeat(14)}'`;
+  const selector = `shardRange(object.metadata.uid, ${bound(index)}, ${bound(index + 1)})`;
+  return `shardSelector=${encodeURIComponent(selector)}`;
+}
+
 const podWrite: Job<Api> = constant(async (api) => {
   await api.create(PODS, 'extra', { spec: POD_SPEC }, { labels: { app: 'extra' } });
   await api.remove(`${PODS}/extra`);
@@ -96,6 +103,12 @@ export const API_OBJECT_SCENES: readonly Scene<Api>[] = [
   }),
   watchScene('watches of a label value', (index) => `labelSelector=app=n${index}`),
   watchScene('watches of a label key', (index) => `labelSelector=key${index}`),
+  {
+    ...watchScene('shards of a watch', shardQuery),
+    size: 25,
+    flags: ['--memory', '--kubernetes-version=1.38'],
+    jobs: { 'a write': otherWrite },
+  },
   {
     ...watchScene('watches of everything', () => ''),
     size: 70,
