@@ -110,7 +110,9 @@ export class ControlClient {
       statusCode === 404
         ? 'does not serve /keelson/v1/: it is not keelson'
         : `responded with ${statusCode}: ${body.trim()}`;
-    throw new ControlError(statusCode, message ?? `${this.#target.url} ${fallback}`);
+    // From 1.38 on, Kubernetes sends a status for a path that it does not know.
+    const isExplained = message !== undefined && message !== '404 page not found';
+    throw new ControlError(statusCode, isExplained ? message : `${this.#target.url} ${fallback}`);
   }
 }
 

@@ -6,6 +6,7 @@ import { isOn, stateIn, type GateHistory } from './gate-history';
 import {
   DEFAULT_KUBERNETES_VERSION,
   isAtLeast,
+  KUBERNETES_VERSIONS,
   parseKubernetesVersion,
   type KubernetesVersion,
 } from './kubernetes-versions';
@@ -71,6 +72,15 @@ export function featureGatesOf(settings: FeatureSettings = {}): FeatureGates {
   }
   const isEnabled = (gate: FeatureGate): boolean => enabled.get(gate) === true;
   return { kubernetesVersion: version, isEnabled, isSuperseded: () => false };
+}
+
+/** The newest version in which all these gates can be set; undefined for none. */
+export function newestVersionFor({
+  featureGates = {},
+}: FeatureSettings): KubernetesVersion | undefined {
+  return KUBERNETES_VERSIONS.findLast((version) =>
+    Object.entries(featureGates).every((pair) => gateProblem(...pair, version) === undefined),
+  );
 }
 
 /** What a server that the cluster has moved past tells its clients; undefined for any other. */

@@ -3,6 +3,7 @@ export {
   featureGatesOf,
   gateProblem,
   isLackedFeature,
+  newestVersionFor,
   settableGates,
   supersededWarning,
   type FeatureGate,

@@ -3,8 +3,7 @@ import { selectPlugins } from '../../apiserver/admission';
 import { parseTokenFile, type StaticToken } from '../../apiserver/auth';
 import {
   featureGatesOf,
-  gateProblem,
-  KUBERNETES_VERSIONS,
+  newestVersionFor,
   type FeatureSettings,
   type KubernetesVersion,
 } from '../../apiserver/features';
@@ -49,10 +48,8 @@ export function checkVersion(settings: FeatureSettings): KubernetesVersion {
 }
 
 /** Without a version, a durable cluster keeps its own, which only its store knows. */
-function maySuitStoredVersion({ kubernetesVersion, featureGates = {} }: FeatureSettings): boolean {
-  const suits = (version: KubernetesVersion): boolean =>
-    Object.entries(featureGates).every((pair) => gateProblem(...pair, version) === undefined);
-  return kubernetesVersion === undefined && KUBERNETES_VERSIONS.some(suits);
+function maySuitStoredVersion(settings: FeatureSettings): boolean {
+  return settings.kubernetesVersion === undefined && newestVersionFor(settings) !== undefined;
 }
 
 function asCommandError<T>(check: () => T): T {

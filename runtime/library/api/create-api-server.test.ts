@@ -127,6 +127,10 @@ t.test('a store remembers its Kubernetes version, which moves only up', async (t
   t.match(await start(undefined, '/new'), '"v1.38.0+keelson"');
   await start('1.36');
   await t.rejects(start('1.35'), /is at Kubernetes 1.36/);
+  const lockedLater = { kv, featureGates: { WatchList: false }, controllers: [], bootstrap: [] };
+  await using gated = createApiServer(lockedLater);
+  await t.resolves(gated.start(), 'the gates need only suit the version of the store');
+  await gated.close();
   await start('latest');
   await t.rejects(start('1.36'), /is at Kubernetes 1.38 and cannot move down/);
   await put(String(key), '1.99', (await kv.get(key)).keyValue!.modRevision);

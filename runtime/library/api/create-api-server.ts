@@ -8,7 +8,11 @@ import {
   unionAuthorizer,
   X509Authenticator,
 } from '../../../apiserver/auth';
-import { featureGatesOf, type KubernetesVersion } from '../../../apiserver/features';
+import {
+  featureGatesOf,
+  newestVersionFor,
+  type KubernetesVersion,
+} from '../../../apiserver/features';
 import { checkFields, STRING, STRINGS } from '../../../base/arguments/check-fields';
 import {
   isCertificate,
@@ -60,7 +64,12 @@ export function standardPlugins(
 export function createApiServer(given: CreateApiServerOptions): ListeningApiServer {
   const options = withDefaults(readOptions(given));
   const ownHttps = given.https === undefined ? options.https : undefined;
-  let api = apiserver.createApiServer(options);
+  // The gates may suit only the version of a store that cannot be read yet.
+  const assumed = {
+    ...options,
+    kubernetesVersion: options.kubernetesVersion ?? newestVersionFor(options),
+  };
+  let api = apiserver.createApiServer(assumed);
   let replaced: Pick<apiserver.ApiServerOptions, 'authorities'> = {};
   const ports: apiserver.ApiHttpServer[] = [];
   const closed = new AbortController();
@@ -90,7 +99,7 @@ export function createApiServer(given: CreateApiServerOptions): ListeningApiServ
     start: async (address) => {
       const kubernetesVersion = await settleVersion(options, closed.signal);
       // The server was built before its store could be read.
-      const isOther = kubernetesVersion !== featureGatesOf(options).kubernetesVersion;
+      const isOther = kubernetesVersion !== featureGatesOf(assumed).kubernetesVersion;
       if (isOther && !closed.signal.aborted) {
         const unused = api;
         api = apiserver.createApiServer({ ...options, ...replaced, kubernetesVersion });
