@@ -1,7 +1,6 @@
 /** Lists and renews the certificates of a data directory. Running processes reload them. */
 import { X509Certificate } from 'node:crypto';
 import { readdirSync } from 'node:fs';
-import { SocketAddress } from 'node:net';
 import { join } from 'node:path';
 import { CommandError } from '../base/failure';
 import { lockDirectory } from '../base/node';
@@ -16,7 +15,7 @@ import { replaceKubeconfigCredentials } from '../setup/data-dir/kubeconfig';
 import { atOwnPath } from '../setup/data-dir/own-directories';
 import { checkAuthorities, issueCredentials } from '../setup/machines/admin-directory';
 import { writeScrapeCredentials } from '../setup/monitoring/folder';
-import type { IssuerOptions } from '../setup/pki/issuer';
+import { certifiedHosts, type IssuerOptions } from '../setup/pki/issuer';
 import { ensureCertificates, pkiPaths, readPem } from '../setup/pki/pki';
 import { ensureSigningKey } from '../setup/pki/service-account-keys';
 
@@ -65,8 +64,7 @@ export async function updateCredentials(
     return issueCredentials(paths, cluster, options);
   }
   // The flags of `keelson up` are not stored, so names and servers are kept from the old files.
-  const altNames = readCertificate(apiServer.certificate).subjectAltName?.split(', ') ?? [];
-  const apiNames = altNames.map(hostOfAltName);
+  const apiNames = certifiedHosts(readCertificate(apiServer.certificate));
   const issued = await ensureCertificates({ ...options, directory: paths.pki, cluster, apiNames });
   ensureSigningKey(serviceAccounts);
   replaceKubeconfigCredentials(readUpFile(paths.up)?.kubeconfig ?? paths.kubeconfig, {
@@ -85,12 +83,6 @@ export async function withCertificatesLock<T>(paths: DataPaths, run: () => Promi
     throw new CommandError(`Another keelson certs command is running in ${paths.root}.`);
   }
   return run().finally(() => lock.release());
-}
-
-/** `DNS:a` gives `a`, and `IP Address:0:0:0:0:0:0:0:1` gives `::1`. */
-function hostOfAltName(altName: string): string {
-  const host = altName.slice(altName.indexOf(':') + 1);
-  return host.includes(':') ? new SocketAddress({ address: host, family: 'ipv6' }).address : host;
 }
 
 function readCertificate(file: string): X509Certificate {

@@ -3,6 +3,7 @@
  * are renewed in their last third. A CA is renewed, key kept, when it could not outlive a new leaf.
  */
 import { X509Certificate } from 'node:crypto';
+import { isIPv6, SocketAddress } from 'node:net';
 import { dirname } from 'node:path';
 import { certificateFault, issueCertificate, type CertifiedKey } from '../../base/node';
 import { removeAbandonedFiles } from '../data-dir/abandoned-files';
@@ -56,7 +57,7 @@ export class Issuer {
       validUntilMs: nowMs + LEAF_MS / 3,
     };
     const isGood = existing !== undefined && certificateFault(existing, demand) === undefined;
-    if (isGood && !(isExact && hasMoreNames(existing, profile))) return;
+    if (isGood && !(isExact && hasOtherNames(existing, profile))) return;
     const pair = await issueCertificate(authority, { ...profile, validDays: LEAF_DAYS, nowMs });
     this.#pending.push({ path, pair });
   }
@@ -73,9 +74,20 @@ export class Issuer {
   }
 }
 
-function hasMoreNames({ certificate }: CertifiedKey, profile: LeafProfile): boolean {
-  const names = new X509Certificate(certificate).subjectAltName?.split(', ') ?? [];
-  return names.length > profile.dnsNames.length + profile.ipAddresses.length;
+function hasOtherNames({ certificate }: CertifiedKey, profile: LeafProfile): boolean {
+  const wanted = new Set([...profile.dnsNames, ...profile.ipAddresses].map(canonicalHost));
+  return certifiedHosts(new X509Certificate(certificate)).some((host) => !wanted.has(host));
+}
+
+/** `DNS:A` gives `a`, and `IP Address:0:0:0:0:0:0:0:1` gives `::1`. */
+export function certifiedHosts(certificate: X509Certificate): readonly string[] {
+  const altNames = certificate.subjectAltName?.split(', ') ?? [];
+  return altNames.map((name) => canonicalHost(name.slice(name.indexOf(':') + 1)));
+}
+
+function canonicalHost(host: string): string {
+  if (!isIPv6(host)) return host.toLowerCase();
+  return new SocketAddress({ address: host, family: 'ipv6' }).address;
 }
 
 /** Undefined if either file is missing. */

@@ -12,8 +12,11 @@ export const STORE_CLIENT = 'keelson store client';
 
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '::1'];
 
-/** What members may take for a member's name, which is one label, or for a name with an ID. */
-const IDENTIFYING_NAME = /^([^.:]*|(peer|client|member)\.[0-9a-f]{16})$/i;
+/**
+ * What members may take for a member's name, which is one label, or for a name with an ID. Node
+ * ignores a final dot when it verifies a name.
+ */
+const IDENTIFYING_NAME = /^([^.:]*|(peer|client|member)\.[0-9a-f]{16})\.*$/i;
 
 /** The DNS names of the API server inside a cluster. */
 export const SERVICE_NAMES = [

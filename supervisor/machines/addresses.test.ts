@@ -89,12 +89,40 @@ t.test('the replicas get the added names, except those that identify a machine',
   const before = names();
   t.ok(before.has('DNS:first.example'));
   const identifying = ['a', 'later', `client.${clusterId}`, 'PEER.0123456789abcdef'];
+  identifying.push('a.', 'peer.0123456789abcdef.');
   for (const name of [...identifying, 'member.0123456789abcdef', 'peer.example', '10.0.0.9']) {
     await changeNames(dataDir, (old) => withName(old, name, { isDefault: false }), Date.now());
   }
   t.strictSame([...names().difference(before)], ['DNS:peer.example', 'IP Address:10.0.0.9']);
   await changeNames(dataDir, (old) => withoutName(old, 'first.example'), Date.now());
   t.strictSame([...before.difference(names())], ['DNS:first.example']);
+});
+
+t.test("a name is removed although another repeats a machine's in a second spelling", async (t) => {
+  const dataDir = join(t.testdir(), 'prod');
+  const members = [
+    { name: 'a', address: 'Node.example:2379' },
+    { name: 'b', address: '[fd00::1]:2379' },
+  ];
+  await initCluster({ dataDir, members });
+  const add = (name: string) =>
+    changeNames(dataDir, (old) => withName(old, name, { isDefault: false }), Date.now());
+  const certificates = () =>
+    members.flatMap(({ name }) =>
+      ['apiserver', `member-${name}`].map((file) =>
+        readPem(join(bundleDirectory(dataDir, name), `pki/${file}.crt`)),
+      ),
+    );
+  for (const spelling of ['node.example', 'fd00:0::1']) {
+    await add('x.example');
+    await add(spelling);
+    await changeNames(dataDir, (old) => withoutName(old, 'x.example'), Date.now());
+    const kept = certificates().filter((pem) => new X509Certificate(pem).checkHost('x.example'));
+    t.equal(kept.length, 0, spelling);
+  }
+  const before = certificates();
+  await add('node.example');
+  t.strictSame(certificates(), before, 'a repeat issues nothing');
 });
 
 t.test('a port for metrics has no other use, and a bundle of 0.10.0 keeps its target', (t) => {
