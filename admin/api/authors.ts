@@ -4,7 +4,6 @@
  */
 import type { AuthorPage, Change } from '../../apiserver/control';
 import { LRUCache } from '../../base/bundled/lru-cache';
-import { CommandError } from '../../base/failure';
 import type { ControlCalls } from './client';
 
 type Written = Pick<Change, 'author' | 'timeMs'>;
@@ -18,6 +17,9 @@ const TIMEOUT_MS = 3_000;
 export class Authors {
   readonly #servers: readonly ControlCalls[];
   readonly #known = new LRUCache<number, Written>({ max: REVISIONS_MAX });
+  /** The servers that have not responded since a timeout. */
+  readonly #silent = new Set<ControlCalls>();
+  readonly #probed = new Set<ControlCalls>();
 
   constructor(servers: readonly ControlCalls[]) {
     this.#servers = servers;
@@ -37,22 +39,52 @@ export class Authors {
   /** Does not wait for a silent server once the others have named every author. */
   async #ask(source: ControlCalls, revisions: readonly number[]): Promise<void> {
     const found = new AbortController();
-    const timeout = AbortSignal.timeout(TIMEOUT_MS);
-    const signal = AbortSignal.any([found.signal, timeout]);
-    const read = (server: ControlCalls, asked: readonly number[]) =>
-      server
-        .call<AuthorPage>('GET', 'authors', { query: { revisions: asked.join() }, signal })
-        .catch((error: unknown) => {
-          if (error instanceof CommandError || signal.aborted) return undefined;
-          throw error;
-        });
-    const own = read(source, []);
+    const own = this.#read(source, [], found.signal);
     const learn = async (server: ControlCalls): Promise<void> => {
-      const [page, ours] = await Promise.all([read(server, revisions), own]);
+      const [page, ours] = await Promise.all([this.#read(server, revisions, found.signal), own]);
       if (page === undefined || page.cluster !== ours?.cluster) return;
       for (const { revision, ...written } of page.items) this.#known.set(revision, written);
       if (revisions.every((each) => this.#known.has(each))) found.abort();
     };
     await Promise.all(this.#servers.map(learn));
+  }
+
+  async #read(
+    server: ControlCalls,
+    revisions: readonly number[],
+    signal: AbortSignal,
+  ): Promise<AuthorPage | undefined> {
+    if (this.#silent.has(server)) {
+      void this.#probe(server);
+      return undefined;
+    }
+    const timeout = AbortSignal.timeout(TIMEOUT_MS);
+    const page = await fetchAuthors(server, revisions, AbortSignal.any([signal, timeout]));
+    if (page === undefined && timeout.aborted) this.#silent.add(server);
+    return page;
+  }
+
+  /** Finds out whether a silent server is back, with one call at a time. */
+  async #probe(server: ControlCalls): Promise<void> {
+    if (this.#probed.has(server)) return;
+    this.#probed.add(server);
+    const page = await fetchAuthors(server, [], AbortSignal.timeout(TIMEOUT_MS));
+    this.#probed.delete(server);
+    if (page !== undefined) this.#silent.delete(server);
+  }
+}
+
+/** Undefined after any failure, since a change is of use without its author. */
+async function fetchAuthors(
+  server: ControlCalls,
+  revisions: readonly number[],
+  signal: AbortSignal,
+): Promise<AuthorPage | undefined> {
+  try {
+    const query = { revisions: revisions.join() };
+    const page = await server.call<AuthorPage>('GET', 'authors', { query, signal });
+    return Array.isArray(page.items) ? page : undefined;
+  } catch {
+    return undefined;
   }
 }
