@@ -55,6 +55,34 @@ t.test('the peers of a target are the contexts with its user, CA and path', (t) 
   t.end();
 });
 
+t.test('the servers to choose from are the machines with the same user and CA', (t) => {
+  const find = finder(t.testdir());
+  const choices = (current: string, names: readonly string[]) => {
+    const clusters = names.map((name, index) => ({
+      name,
+      cluster: {
+        server: `https://127.0.0.1:${index + 1}`,
+        'certificate-authority-data': btoa(name.endsWith('other-ca') ? 'other' : 'CA'),
+      },
+    }));
+    const contexts = names.map((name) => ({
+      name,
+      context: { cluster: name, user: name.endsWith('other-user') ? 'other' : 'u' },
+    }));
+    const users = [{ name: 'u', user: { token: 'a' } }];
+    const target = find(JSON.stringify({ 'current-context': current, clusters, contexts, users }));
+    return [target.serverContexts, target.backendContexts];
+  };
+  const machines = ['keelson@a', 'keelson@b'];
+  const all = ['keelson', ...machines, 'keelson@other-ca', 'keelson@other-user'];
+  t.same(choices('keelson', all), [machines, machines]);
+  t.same(choices('keelson@b', all), [machines.toReversed(), []]);
+  t.same(choices('keelson@a', ['keelson@a']), [[], []]);
+  const ofUser = ['al@example.com@a', 'al@example.com@b'];
+  t.same(choices('al@example.com@a', ofUser), [ofUser, []]);
+  t.end();
+});
+
 const withUser = (user: string, cluster = '') => `current-context: c
 contexts: [{ name: c, context: { cluster: c, user: u } }]
 clusters:

@@ -24,10 +24,17 @@ export interface FoundTarget extends ControlTarget {
   readonly context: string;
   /** If the URL balances across several API servers, the context of each; otherwise empty. */
   readonly backendContexts: readonly string[];
+  /** The API servers to choose from: the backends, or all machines, beginning with this one. */
+  readonly serverContexts: readonly string[];
   /** If there are several, the URLs of all contexts with this user, CA and URL path. */
   readonly peerUrls: readonly string[];
   /** The kubeconfig. */
   readonly file: string;
+}
+
+interface Peer {
+  readonly context: string;
+  readonly url: string;
 }
 
 const KIND_HINT = 'That cluster of `keelson kind` seems to have ended. Create it again.';
@@ -67,10 +74,15 @@ function targetOf(config: Section, contextName: string, file: string): FoundTarg
   const context = namedEntry(config, 'context', contextName);
   const cluster = namedEntry(config, 'cluster', context.text('cluster'));
   const user = namedEntry(config, 'user', context.text('user'));
-  const backendContexts = config
+  const peers = findPeers(config, cluster, context.text('user'));
+  const peerUrls = [...new Set(peers.map(({ url }) => url))];
+  const machines = machineContexts(peers, contextName);
+  const isMachine = machines.includes(contextName);
+  const processes = config
     .sections('contexts')
     .map((each) => each.text('name'))
     .filter((name) => name.startsWith(`${context.text('cluster')}-apiserver-`));
+  const backendContexts = isMachine ? [] : [...processes, ...machines];
   return {
     ...connectionOf({ cluster, user, directory: dirname(file) }),
     unreachableHint:
@@ -79,7 +91,8 @@ function targetOf(config: Section, contextName: string, file: string): FoundTarg
         : otherContextsHint(config, contextName, context.text('user')),
     context: contextName,
     backendContexts,
-    peerUrls: peerUrlsOf(config, cluster, context.text('user')),
+    serverContexts: isMachine ? [...new Set([contextName, ...machines])] : backendContexts,
+    peerUrls: peerUrls.length > 1 ? peerUrls : [],
     file,
   };
 }
@@ -89,24 +102,34 @@ export function peersOf(target: FoundTarget): readonly ControlTarget[] {
   return target.peerUrls.map((url) => ({ ...target, url }));
 }
 
-function peerUrlsOf(config: Section, own: Section, user: string): readonly string[] {
+/** A machine's context is `keelson@NAME`, or `USER@NAME` in a user's file. None if only one. */
+function machineContexts(peers: readonly Peer[], current: string): readonly string[] {
+  const prefix = `${current.replace(/@[^@]*$/, '')}@`;
+  const names = peers.map(({ context }) => context).filter((name) => name.startsWith(prefix));
+  return names.length > 1 ? names : [];
+}
+
+function findPeers(config: Section, own: Section, user: string): readonly Peer[] {
   const authorityOf = (cluster: Section): string =>
     cluster.text('certificate-authority-data') || cluster.text('certificate-authority');
   // A gateway has one CA and one token for all clusters, and tells them apart by the path.
   const pathOf = (url: string) => URL.parse(url)?.pathname.replace(/\/$/, '');
-  const names = config
+  const urls = new Map(
+    config
+      .sections('clusters')
+      .map((each) => ({ name: each.text('name'), cluster: each.section('cluster') }))
+      .filter(({ cluster }) => authorityOf(own) !== '' && authorityOf(cluster) === authorityOf(own))
+      .map(({ name, cluster }) => [name, cluster.text('server')]),
+  );
+  return config
     .sections('contexts')
-    .map((each) => each.section('context'))
-    .flatMap((context) => (context.text('user') === user ? context.text('cluster') : []));
-  const urls = config
-    .sections('clusters')
-    .filter((each) => names.includes(each.text('name')))
-    .map((each) => each.section('cluster'))
-    .filter((cluster) => authorityOf(own) !== '' && authorityOf(cluster) === authorityOf(own))
-    .map((cluster) => cluster.text('server'))
-    .filter((url) => url.startsWith('https://') && URL.canParse(url))
-    .filter((url) => pathOf(url) === pathOf(own.text('server')));
-  return new Set(urls).size > 1 ? [...new Set(urls)] : [];
+    .filter((each) => each.section('context').text('user') === user)
+    .map((each) => ({
+      context: each.text('name'),
+      url: urls.get(each.section('context').text('cluster')) ?? '',
+    }))
+    .filter(({ url }) => url.startsWith('https://') && URL.canParse(url))
+    .filter(({ url }) => pathOf(url) === pathOf(own.text('server')));
 }
 
 /** A cluster with several API servers has a context for each, all with the same user. */

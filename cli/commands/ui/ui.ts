@@ -83,9 +83,10 @@ async function serve(given: UiSources, flags: UiFlags, preferredPort: number): P
   await server.close();
 }
 
-function findTargets(options: TargetOptions): UiTargets {
+/** The API servers that the page reads, from the kubeconfig. */
+export function findTargets(options: TargetOptions): UiTargets {
   const shared = findControlTarget(options);
-  const servers = shared.backendContexts.map(
+  const servers = shared.serverContexts.map(
     (context) => [context, findControlTarget({ ...options, context })] as const,
   );
   return { shared, servers: new Map(servers), peers: peersOf(shared) };
