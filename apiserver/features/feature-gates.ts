@@ -12,6 +12,7 @@ import {
 } from './kubernetes-versions';
 import { CLUSTER_CHANGES, CLUSTER_GATES } from './tables/cluster';
 import { CONTROLLER_CHANGES, CONTROLLER_GATES } from './tables/controllers';
+import { GATES_OF_OTHER_COMPONENTS, OTHER_DECISIVE_GATES } from './tables/decisive-gates';
 import { EXTENSION_CHANGES, EXTENSION_GATES } from './tables/extensions';
 import { LACKED_GATES, otherGateHistory } from './tables/other-gates';
 import { SERVER_CHANGES, SERVER_GATES } from './tables/server';
@@ -108,6 +109,16 @@ export function settableGates(version: KubernetesVersion): Readonly<Record<strin
 /** Whether this turns on a feature that keelson lacks. As a default, that is only a warning. */
 export function isLackedFeature(name: string, value: boolean): boolean {
   return value && LACKED_GATES.includes(name);
+}
+
+/** Whether ignoring this value of a gate may change the API server's verdict on a request. */
+export function decidesRequests(name: string, value: boolean, version: KubernetesVersion): boolean {
+  const history = HISTORIES.get(name) ?? otherGateHistory(name);
+  // Before its first version, a gate is off anyway.
+  if (!value && history !== undefined && stateIn(history, version) === undefined) return false;
+  return HISTORIES.has(name)
+    ? !GATES_OF_OTHER_COMPONENTS.includes(name)
+    : OTHER_DECISIVE_GATES.includes(name);
 }
 
 /** Why a gate cannot have this value, as a phrase after its name; undefined if it can. */

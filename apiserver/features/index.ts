@@ -1,5 +1,6 @@
 /** Kubernetes versions and their feature gates, as data (layer 1). */
 export {
+  decidesRequests,
   featureGatesOf,
   gateProblem,
   isLackedFeature,

@@ -28,9 +28,15 @@ export interface FileAuditLog extends Required<AuditLog> {
   close(): Promise<void>;
 }
 
+/** For an audit log in a folder that Pods can write to. */
+export interface PinnedAuditLog {
+  /** Returns a path of the log that no link among its folders can divert. */
+  readonly pinAuditLog?: ((path: string) => string) | undefined;
+}
+
 /** Opens the log that the options ask for; undefined if they ask for none. */
 export function openAuditLog(
-  options: ApiFileOptions,
+  options: ApiFileOptions & PinnedAuditLog,
   context: Pick<ServiceContext, 'clock' | 'logger'>,
 ): FileAuditLog | undefined {
   const { auditLogPath: path } = options;
@@ -63,20 +69,21 @@ export function openAuditLog(
 
 function openOutput(
   path: string,
-  options: ApiFileOptions,
+  options: ApiFileOptions & PinnedAuditLog,
   context: Pick<ServiceContext, 'clock' | 'logger'>,
 ): AuditFile | AuditStream {
   try {
     // Not /dev/stdout, which Linux cannot open if it is a socket.
     if (path === AUDIT_TO_STDOUT) return new AuditStream(1, context.clock);
-    const file = openAuditPath(path);
+    const pinned = options.pinAuditLog?.(path);
+    const file = openAuditPath(pinned ?? path, pinned === undefined ? 'trusted' : 'untrusted');
     if (file.stats.isFIFO()) return new AuditStream(file.fd, context.clock, path);
     if (!file.stats.isFile()) return new AuditStream(file.fd, context.clock);
     const rotation = {
       bytesMax: (options.auditLogMaxsize ?? DEFAULT_AUDIT_LOG_MAXSIZE) * 1024 * 1024,
       backupsMax: options.auditLogMaxbackup ?? 0,
     };
-    return new AuditFile(path, file, rotation, context);
+    return new AuditFile(pinned ?? path, file, rotation, context);
   } catch (error) {
     throw new CommandError(`Cannot write the audit log ${path}: ${(error as Error).message}`);
   }

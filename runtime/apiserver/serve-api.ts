@@ -54,7 +54,7 @@ import { API_SETTINGS } from '../../setup/settings/settings';
 import { addAuditDiskMetrics } from '../../setup/monitoring/resource-metrics';
 import { loadAdmissionConfig } from './admission-file';
 import { resolveAdvertised } from './advertised';
-import { openAuditLog } from './audit-log';
+import { openAuditLog, type PinnedAuditLog } from './audit-log';
 import { checkApiFeatures, externalAuthModule, loadTokens } from './check-options';
 import { openEncryption } from './encryption-file';
 import { checkUnencrypted, EncryptionRecord } from './encryption-record';
@@ -73,6 +73,7 @@ export interface ServeApiOptions
     ApiFileOptions,
     FrontProxyOptions,
     NamedFiles,
+    PinnedAuditLog,
     Pick<ServerOptions, 'name' | 'listen' | 'advertise' | 'cache'>,
     Partial<Pick<ServerOptions, 'apiserverCount'>> {
   /** See {@link ApiServerOptions.emptyNamespaces}. */

@@ -39,6 +39,8 @@ export class KindCluster {
   readonly authority: string;
   /** Where the audit log is, unless a mount leads it elsewhere. */
   readonly auditLog: string;
+  /** The copies of the files that its configuration gives the API server. */
+  readonly apiFiles: string;
 
   constructor(name: string) {
     this.name = name;
@@ -49,6 +51,7 @@ export class KindCluster {
     this.recordFile = join(this.paths.root, 'kind.json');
     this.authority = join(this.paths.root, 'ca.crt');
     this.auditLog = join(this.paths.logs, 'audit.log');
+    this.apiFiles = join(this.paths.root, 'api-files');
     this.#createdFile = join(this.paths.root, 'created');
   }
 

@@ -11,6 +11,21 @@ const IRRELEVANT = /^\w+\.(kind|apiVersion|metadata\.name)$|Args\.(v|enable-aggr
 /** A field that has a program's flags, as a map or as a list of names and values. */
 const FLAGS = /extraArgs$/i;
 
+/** By version of kubeadm's configuration, the latest or first Kubernetes that kind uses it for. */
+const TAKEN_BY: Readonly<Record<string, KubernetesVersion>> = {
+  'kubeadm.k8s.io/v1beta3': '1.35',
+  'kubeadm.k8s.io/v1beta4': '1.36',
+};
+
+/** What the patches of a Node apply to. */
+interface Target {
+  readonly version: KubernetesVersion;
+  /** kubeadm initializes the cluster on one Node, and joins the others. */
+  readonly step: 'Init' | 'Join';
+  /** By path, the values that kind sets before the patches. */
+  readonly ofKind: Readonly<Record<string, string>>;
+}
+
 /** A merge patch, or the operations of a JSON patch, for one kind of document. */
 interface Patch {
   readonly kind: string;
@@ -20,19 +35,18 @@ interface Patch {
 
 /** The patches of one Node. A path reads `ClusterConfiguration.apiServer.extraArgs.v`. */
 export class KubeadmPatches {
-  readonly #values = new Map<string, Json>();
+  readonly #values: Map<string, Json>;
 
-  /**
-   * `owners` are the cluster and the Node. kubeadm initializes the cluster on one Node, and joins
-   * the others. Later patches win.
-   */
-  constructor(owners: readonly Section[], version: KubernetesVersion, step: 'Init' | 'Join') {
+  /** `owners` are the cluster and the Node. Later patches win. */
+  constructor(owners: readonly Section[], { version, step, ofKind }: Target) {
+    this.#values = new Map(Object.entries(ofKind));
     const current = `kubeadm.k8s.io/${isAtLeast(version, '1.36') ? 'v1beta4' : 'v1beta3'}`;
     const unread = step === 'Init' ? /^Join/ : /^(Init|Cluster)/;
     const patches = owners.flatMap(patchesOf).filter(({ kind }) => !unread.test(kind));
     const kinds = patches.filter((each) => each.apiVersion === current).map(({ kind }) => kind);
+    checkSkippedFlags(patches, current, version);
     for (const { kind, apiVersion, content } of patches) {
-      if (!apiVersion.startsWith('kubeadm.') || apiVersion === current) {
+      if (applies(apiVersion, current)) {
         if (content instanceof Section) this.#add(kind, content);
         else for (const operation of content) this.#apply(kind, operation);
       } else if (!kinds.includes(kind)) {
@@ -120,6 +134,49 @@ export class KubeadmPatches {
     const known = this.#values.get(path) ?? [];
     this.#values.set(path, [...(isJsonArray(known) ? known : [known]), ...items]);
   }
+}
+
+function applies(apiVersion: string, current: string): boolean {
+  return !apiVersion.startsWith('kubeadm.') || apiVersion === current;
+}
+
+/** Throws for a flag of the API server that only the patches for other versions set. */
+function checkSkippedFlags(patches: readonly Patch[], current: string, version: string): void {
+  const applied = patches.filter((each) => applies(each.apiVersion, current)).flatMap(apiFlagsOf);
+  for (const patch of patches) {
+    const lost = apiFlagsOf(patch).filter(
+      (name) => !applied.includes(name) && !IRRELEVANT.test(`extraArgs.${name}`),
+    );
+    if (lost.length === 0) continue;
+    const other = TAKEN_BY[patch.apiVersion];
+    const remedy = other && `, or pass \`--kubernetes-version ${other}\` to \`keelson kind\``;
+    throw new Error(
+      `the API server would not get ${lost.join(', ')}: the patch is for ${patch.apiVersion}, ` +
+        `and Kubernetes ${version} takes ${current}. Write the patch for that${remedy ?? ''}.`,
+    );
+  }
+}
+
+/** The names of the API server's flags that a patch sets. */
+function apiFlagsOf({ kind, content }: Patch): readonly string[] {
+  if (kind !== 'ClusterConfiguration') return [];
+  if (content instanceof Section) return flagNames(content.section('apiServer'), 'extraArgs');
+  return content.flatMap((operation) => {
+    if (!['add', 'replace'].includes(operation.text('op'))) return [];
+    const path = operation.text('path');
+    if (path === '/apiServer') return flagNames(operation.section('value'), 'extraArgs');
+    if (path === '/apiServer/extraArgs') return flagNames(operation, 'value');
+    const item = /^\/apiServer\/extraArgs\/([^/]+)$/.exec(path)?.[1];
+    if (item === undefined) return [];
+    return /^(-|\d+)$/.test(item) ? operation.section('value').text('name') : item;
+  });
+}
+
+function flagNames(owner: Section, field: string): readonly string[] {
+  if (isJsonArray(owner.value(field)))
+    return owner.sections(field).map((each) => each.text('name'));
+  const flags = owner.section(field);
+  return flags.names.filter((name) => flags.value(name) !== undefined);
 }
 
 /** In the order in which kind applies them. */

@@ -42,6 +42,13 @@ export interface ApiPlan {
 /** The API server's part of the patches. */
 export const API_SERVER = 'ClusterConfiguration.apiServer';
 
+/** kubeadm's folder of certificates and keys. It generates those that are missing. */
+export const KUBEADM_PKI = '/etc/kubernetes/pki';
+/** The key that signs service account tokens, unless a flag names another. */
+export const SIGNING_KEY = `${KUBEADM_PKI}/sa.key`;
+/** The key that verifies them, unless a flag names others. */
+export const PUBLIC_KEY = `${KUBEADM_PKI}/sa.pub`;
+
 /** Takes all flags that are left. `node` is the first control-plane Node. */
 export function planApi(config: Section, patches: KubeadmPatches, node?: NamedNode): ApiPlan {
   const flags = patches.takeFlags(`${API_SERVER}.extraArgs`);
@@ -60,6 +67,7 @@ export function planApi(config: Section, patches: KubeadmPatches, node?: NamedNo
 
 /** Whether a Node's mount at this path is meant for the API server. */
 export function isForApi(path: string, { apiFlags, apiMounts }: ApiPlan): boolean {
-  const used = [...apiMounts.volumes.map(({ hostPath }) => hostPath), ...apiFlags.flat()];
+  const volumes = apiMounts.volumes.map(({ hostPath }) => hostPath);
+  const used = [SIGNING_KEY, PUBLIC_KEY, ...volumes, ...apiFlags.flat()];
   return used.some((each) => isWithin(each, path) || (each !== '' && isWithin(path, each)));
 }

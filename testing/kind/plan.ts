@@ -1,8 +1,6 @@
 /** Turns kind's configuration into a server's options, and names what has no effect. */
 import {
   DEFAULT_KUBERNETES_VERSION,
-  gateProblem,
-  isLackedFeature,
   parseKubernetesVersion,
   type FeatureSettings,
   type KubernetesVersion,
@@ -15,6 +13,7 @@ import { isOfSystem } from '../images/node-folder';
 import { booleanAt, choiceAt, parseConfig, portAt } from './config-file';
 import { KubeadmPatches } from './kubeadm-patches';
 import { API_SERVER, isForApi, planApi, type ApiPlan, type KindServerOptions } from './plan-api';
+import { gateFlagOf, planGates } from './plan-gates';
 import { planNode, roleOf, type NodeEntry } from './plan-node';
 import { podSubnetOf } from './pod-subnet';
 
@@ -81,7 +80,7 @@ export function planCluster(
   const server = {
     ...addressesOf(networking, warn),
     kubernetesVersion: version,
-    featureGates: { ...gatesOf(config, patches, version, warn), ...overrides.featureGates },
+    featureGates: planGates(config, patches, { version, overrides: overrides.featureGates }, warn),
     ...podLimitOf(entries, overrides),
     tlsSan: patches.takeList(`${API_SERVER}.certSANs`),
   };
@@ -123,7 +122,11 @@ function entriesOf(
       section,
       step,
       name: `${cluster.name}-${role}${number === 1 ? '' : number}`,
-      patches: new KubeadmPatches([config, section], cluster.version, step),
+      patches: new KubeadmPatches([config, section], {
+        version: cluster.version,
+        step,
+        ofKind: step === 'Init' ? gateFlagOf(config) : {},
+      }),
       isAlone: sections.length === 1,
     };
   });
@@ -197,32 +200,6 @@ function portsOf({ section, name: node }: NodeEntry, warn: Warn): readonly PortM
     warn(each.error('protocol', 'is not TCP, so the port is not mapped').message);
     return [];
   });
-}
-
-function gatesOf(
-  config: Section,
-  patches: KubeadmPatches,
-  version: KubernetesVersion,
-  warn: Warn,
-): Readonly<Record<string, boolean>> {
-  const pairs = patches
-    .takeList(`${API_SERVER}.extraArgs.feature-gates`)
-    .map((pair) => pair.split(/\s*=\s*/) as [string, string]);
-  const gates: Record<string, boolean> = {};
-  for (const section of [
-    config.section('featureGates'),
-    new Section(Object.fromEntries(pairs), 'feature-gates'),
-  ]) {
-    for (const name of section.names) {
-      const isOn = booleanAt(section, name);
-      const problem = isLackedFeature(name, isOn)
-        ? 'is not implemented'
-        : gateProblem(name, isOn, version);
-      if (problem === undefined) gates[name] = isOn;
-      else warn(`the feature gate ${name} has no effect: it ${problem}`);
-    }
-  }
-  return gates;
 }
 
 /** The field `networking`, in which the patches replace the subnets. */

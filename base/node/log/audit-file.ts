@@ -5,6 +5,8 @@
  */
 import {
   close,
+  closeSync,
+  constants,
   fstat,
   fstatSync,
   mkdirSync,
@@ -22,6 +24,13 @@ import type { Logger } from '../../ports/logger';
 
 const FOLDER = { recursive: true, mode: 0o700 } as const;
 const FILE_MODE = 0o600;
+/** Opening a pipe would wait for a reader. */
+const UNTRUSTED =
+  constants.O_WRONLY |
+  constants.O_APPEND |
+  constants.O_CREAT |
+  constants.O_NOFOLLOW |
+  constants.O_NONBLOCK;
 const NEWLINE = 0x0a;
 /** The pause before a failed write is repeated. */
 export const RETRY_MS = 250;
@@ -30,6 +39,8 @@ export const RETRY_MS = 250;
 export interface OpenFile {
   readonly fd: number;
   readonly stats: BigIntStats;
+  /** How it was opened, and how its successors are. */
+  readonly flags: 'a' | number;
 }
 
 /** When the file is replaced, and how many old ones stay. */
@@ -44,12 +55,19 @@ interface Context {
   readonly logger: Logger;
 }
 
-/** Opens the log at the start, and creates it if it is missing. Throws if that fails. */
-export function openAuditPath(path: string): OpenFile {
+/**
+ * Opens the log at the start, and creates it if it is missing. Throws if that fails. In an
+ * untrusted folder it must be a regular file, and a link in its place is never followed.
+ */
+export function openAuditPath(path: string, folder: 'trusted' | 'untrusted'): OpenFile {
   /* eslint-disable keelson/no-blocking-file-call -- before the process serves */
   mkdirSync(dirname(path), FOLDER);
-  const fd = openSync(path, 'a', FILE_MODE);
-  return { fd, stats: fstatSync(fd, { bigint: true }) };
+  const flags = folder === 'trusted' ? 'a' : UNTRUSTED;
+  const fd = openSync(path, flags, FILE_MODE);
+  const stats = fstatSync(fd, { bigint: true });
+  if (folder === 'trusted' || stats.isFile()) return { fd, stats, flags };
+  closeSync(fd);
+  throw new Error('it is not a regular file');
   /* eslint-enable keelson/no-blocking-file-call */
 }
 
@@ -157,9 +175,9 @@ export class AuditFile {
 
   async #reopen(): Promise<number> {
     await mkdir(dirname(this.#path), FOLDER);
-    const previous = this.#file.fd;
-    const fd = await promisify(open)(this.#path, 'a', FILE_MODE);
-    this.#file = { fd, stats: await promisify(fstat)(fd, { bigint: true }) };
+    const { fd: previous, flags } = this.#file;
+    const fd = await promisify(open)(this.#path, flags, FILE_MODE);
+    this.#file = { fd, flags, stats: await promisify(fstat)(fd, { bigint: true }) };
     await promisify(close)(previous);
     return Number(this.#file.stats.size);
   }

@@ -9,19 +9,9 @@ import { planCluster } from '../../../testing/kind/plan';
 import { SETTING_FLAGS } from '../envtest/apiserver-options';
 import { APISERVER_FLAGS } from '../envtest/flags/apiserver-flags';
 import { withApiFlags } from './api-flags';
+import { HEAD, jsonPatch, patch, plan, withFlags } from './test-support';
 
-const HEAD = { kind: 'Cluster', apiVersion: 'kind.x-k8s.io/v1alpha4' };
 const OWN = { authority: '/own/ca.crt', auditLog: '/own/audit.log' };
-
-const plan = (config: object) =>
-  withApiFlags(planCluster(JSON.stringify({ ...HEAD, ...config }), {}));
-const patch = (fields: object) => JSON.stringify({ kind: 'ClusterConfiguration', ...fields });
-const withFlags = (extraArgs: object, extraVolumes: object[] = [], extraMounts: object[] = []) =>
-  plan({
-    nodes: [
-      { extraMounts, kubeadmConfigPatches: [patch({ apiServer: { extraArgs, extraVolumes } })] },
-    ],
-  });
 
 t.test("flags become the server's options", (t) => {
   const { server, warnings } = withFlags({
@@ -87,6 +77,7 @@ t.test('a flag that keelson lacks is an error if it decides about requests', (t)
     'authorization-config=/a': /Use authorization-mode/,
     'authorization-mode=ABAC': /ABAC is not supported/,
     'client-ca-file=/a': /client-ca-file/,
+    'service-account-lookup=false': /service-account-lookup=false, which decides/,
     'runtime-config=batch/v1=false': /batch\/v1=false/,
     'admission-control-config-files=/a': /Did you mean "admission-control-config-file"/,
     'anonymous-auth=no': /expected bool/,
@@ -96,10 +87,117 @@ t.test('a flag that keelson lacks is an error if it decides about requests', (t)
   for (const [text, message] of Object.entries(errors)) t.throws(() => planOf(text), { message });
   for (const text of ['audit-log-maxage=3', 'tls-cipher-suites=a', 'cloud-provider=external'])
     t.match(planOf(text).warnings, [/flag .* has no effect/], text);
-  t.strictSame(planOf('allow-privileged=true').warnings, []);
+  for (const text of ['allow-privileged=true', 'service-account-lookup=True'])
+    t.strictSame(planOf(text).warnings, []);
+  t.match(planOf('encryption-provider-config-automatic-reload=true').warnings, [/read once/]);
+  for (const terms of ['api/all=false,api/ga=true', 'api/ga=true,api/all=false'])
+    t.strictSame(planOf(`runtime-config=${terms}`).warnings, []);
+  for (const last of ['api/ga=false', 'batch/v1=false'])
+    t.throws(() => planOf(`runtime-config=api/all=false,api/ga=true,${last}`), /which decides/);
   t.strictSame(plan({ runtimeConfig: { 'api/alpha': false, 'a.io/v1beta1': false } }).warnings, []);
   t.match(plan({ runtimeConfig: { 'api/all': true } }).warnings, [/api\/all=true has no effect/]);
   t.throws(() => plan({ runtimeConfig: { 'api/all': false } }), /api\/all=false/);
+  t.end();
+});
+
+t.test('a flag that only a patch for another version sets is an error', (t) => {
+  const of = (version: string, extraArgs: object) =>
+    patch({ apiVersion: `kubeadm.k8s.io/${version}`, apiServer: { extraArgs } });
+  const old = of('v1beta3', { 'admission-control-config-file': '/a' });
+  const current = of('v1beta4', [{ name: 'admission-control-config-file', value: '/b' }]);
+  const other = of('v1beta4', [{ name: 'anonymous-auth', value: 'false' }]);
+  const fileOf = (image: string, ...kubeadmConfigPatches: string[]) =>
+    plan({ nodes: [{ image }], kubeadmConfigPatches }).server.admissionControlConfigFile;
+  const message = /not get admission-control-config-file: .*--kubernetes-version 1.35/;
+  t.throws(() => fileOf('', old), { message });
+  t.throws(() => fileOf('', old, other), { message });
+  t.throws(() => fileOf('node:v1.35.0', current), /--kubernetes-version 1.36/);
+  t.equal(fileOf('node:v1.35.0', old), '/a');
+  t.equal(fileOf('node:v1.35.0', old, current), '/a');
+  t.equal(fileOf('', old, current), '/b');
+  t.equal(fileOf('', of('v1beta2', { v: 4 })), undefined);
+
+  const flags = { 'anonymous-auth': 'false' };
+  for (const [path, value] of Object.entries({
+    '/apiServer': { extraArgs: flags },
+    '/apiServer/extraArgs': flags,
+    '/apiServer/extraArgs/anonymous-auth': 'false',
+    '/apiServer/extraArgs/-': { name: 'anonymous-auth', value: 'false' },
+  })) {
+    const kubeadmConfigPatchesJSON6902 = [jsonPatch('v1beta3', { op: 'add', path, value })];
+    t.throws(() => plan({ kubeadmConfigPatchesJSON6902 }), /not get anonymous-auth/, path);
+    const both = { kubeadmConfigPatchesJSON6902, kubeadmConfigPatches: [other] };
+    t.equal(plan(both).server.anonymousAuth, false, path);
+  }
+  t.end();
+});
+
+t.test("the front proxy has all files or none, and keeps kubeadm's allowed name", (t) => {
+  const authority = { 'requestheader-client-ca-file': '/etc/kubernetes/pki/ca.crt' };
+  const client = { 'proxy-client-cert-file': '/a.crt', 'proxy-client-key-file': '/a.key' };
+  t.throws(() => withFlags(authority), /own proxy-client-cert-file and proxy-client-key-file/);
+  t.throws(() => withFlags(client), /own requestheader-client-ca-file/);
+  const namesOf = (files: object, names?: string) =>
+    withFlags({ ...files, 'requestheader-allowed-names': names }).server.requestheaderAllowedNames;
+  const all = { ...authority, ...client };
+  t.strictSame(
+    [undefined, 'front-proxy-client', 'a,b', ''].map((names) => namesOf(all, names)),
+    [['front-proxy-client'], ['front-proxy-client'], ['a', 'b'], []],
+  );
+  const ofKubeadm = { 'requestheader-client-ca-file': '/etc/kubernetes/pki/front-proxy-ca.crt' };
+  t.strictSame(namesOf(ofKubeadm, 'front-proxy-client,a'), ['front-proxy-client', 'a']);
+  t.end();
+});
+
+t.test('a gate that keelson cannot set is an error if it decides about requests', (t) => {
+  const nodes = [{ image: 'kindest/node:v1.35.0' }];
+  const planOf = (name: string, isOn: boolean) => plan({ nodes, featureGates: { [name]: isOn } });
+  for (const [name, isOn] of Object.entries({
+    MutatingAdmissionPolicy: true,
+    ConstrainedImpersonation: true,
+    CrossNamespaceVolumeDataSource: true,
+    InPlacePodVerticalScaling: false,
+    EvictionRequestAPI: true,
+  })) {
+    const message = new RegExp(`${name}=${String(isOn)} decides`);
+    t.throws(() => planOf(name, isOn), { message });
+    t.doesNotThrow(() => planOf(name, !isOn), name);
+  }
+  t.throws(() => withFlags({ 'feature-gates': 'AllAlpha=true' }), /AllAlpha=true decides/);
+  for (const [name, isOn] of Object.entries({
+    KubeletInUserNamespace: true,
+    EventedPLEG: true,
+    NodeSwap: false,
+    CSIVolumeHealth: true,
+    APIServerTracing: true,
+    EphemeralContainers: true,
+  }))
+    t.match(planOf(name, isOn).warnings, [`${name} has no effect`], name);
+  const featureGates = { AllAlpha: false };
+  const text = JSON.stringify({ ...HEAD, featureGates: { AllAlpha: true } });
+  t.strictSame(planCluster(text, { featureGates }).server.featureGates, featureGates);
+  t.end();
+});
+
+t.test('a patch of feature-gates replaces featureGates, unless it appends a flag', (t) => {
+  const usual = { nodes: [{ image: 'node:v1.36.0' }], featureGates: { WatchList: false } };
+  const patched = (value: string) =>
+    plan({
+      ...usual,
+      kubeadmConfigPatches: [patch({ apiServer: { extraArgs: { 'feature-gates': value } } })],
+    });
+  t.strictSame(plan(usual).server.featureGates, { WatchList: false });
+  const value = 'ShardedListAndWatch=true';
+  t.strictSame(patched(value).server.featureGates, { ShardedListAndWatch: true });
+  t.match(patched(value).warnings, [/WatchList has no effect: a patch replaces/]);
+  t.strictSame(patched('').server.featureGates, {});
+  t.strictSame(patched('WatchList=false').warnings, []);
+  const path = '/apiServer/extraArgs/-';
+  const append = jsonPatch('v1beta4', { op: 'add', path, value: { name: 'feature-gates', value } });
+  t.strictSame(plan({ ...usual, kubeadmConfigPatchesJSON6902: [append] }).server.featureGates, {
+    WatchList: false,
+    ShardedListAndWatch: true,
+  });
   t.end();
 });
 
@@ -117,14 +215,7 @@ t.test('JSON patches follow merge patches, and may repeat a flag', (t) => {
             patch({ apiServer, networking: { serviceSubnet: '10.2.0.0/16' } }),
             '{kind: KubeletConfiguration, maxPods: 9}',
           ],
-          kubeadmConfigPatchesJSON6902: [
-            {
-              group: 'kubeadm.k8s.io',
-              version: 'v1beta4',
-              kind: 'ClusterConfiguration',
-              patch: JSON.stringify(operations),
-            },
-          ],
+          kubeadmConfigPatchesJSON6902: [jsonPatch('v1beta4', ...operations)],
         }),
         { kubernetesVersion: '1.36' },
       ),
@@ -173,7 +264,8 @@ t.test('a path leads through the volumes and the mounts, also from within a file
     { hostPath: '/var/log/kubernetes', mountPath: '/logs' },
   ];
   const planOf = (flags: object) => withFlags(flags, volumes, mounts);
-  const locate = (flags: object) => locateFiles(planOf(flags), OWN);
+  const locate = (flags: object) =>
+    locateFiles(planOf(flags), { ...OWN, apiFiles: join(folder, 'copies') });
   const admission = {
     'admission-control-config-file': '/in/admission.yaml',
     'enable-admission-plugins': 'PodNodeSelector',
