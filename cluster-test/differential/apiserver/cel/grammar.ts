@@ -48,7 +48,8 @@ const LOGIC = forms(
   isIP(#{ipText})  |  isCIDR(#{cidrText})  |  ip.isCanonical(#{ipText})  |  #{quantity}.isInteger()
   isSemver(#{semverText})  |  isSemver(#{semverText}, #{bool})
   #{cidr}.containsIP(#{ip})  |  #{cidr}.containsIP(#{ipText})
-  #{cidr}.containsCIDR(#{cidr})  |  #{cidr}.containsCIDR(#{cidrText})`,
+  #{cidr}.containsCIDR(#{cidr})  |  #{cidr}.containsCIDR(#{cidrText})
+  #{cidr}.isMask()  |  #{list<T>}.includes(#{T})`,
 );
 
 const NUMBERS = [
