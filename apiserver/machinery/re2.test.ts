@@ -231,6 +231,8 @@ t.test('a pattern that would be huge is rejected before it is compiled', (t) => 
   for (const pattern of [
     '(?:ab?cd?ef?){1000}',
     '((a{10}){10}b?){100}',
+    '(?:ab?cd?ef?)(?m){1000}',
+    '(?:ab?cd?ef?)*\\Q\\E{1000}',
     `[${'a'.repeat(20_000)}`,
     '[['.repeat(500_000),
     '\\Q('.repeat(500_000),
