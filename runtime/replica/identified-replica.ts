@@ -21,7 +21,7 @@ import { loadOnce } from '../../setup/pki/certificate-reloader';
 import type { ServiceContext } from '../service';
 import { membershipOf } from './member-identity';
 import { sharedPort } from './member-network';
-import { isUnusedRestore, setAsideIfReused } from './reused-bundle';
+import { isUnusedRestore, rejectIfReused, setAsideIfReused } from './reused-bundle';
 import {
   explainListenFailure,
   startReplica,
@@ -80,20 +80,23 @@ async function planFirst(
 ): Promise<FirstStart | undefined> {
   const { selfHeal = false, listen: listenAddress, metricsListen, backupDir } = options;
   const { config, directory, tls, redirects } = membershipOf(options);
-  const isRestored = selfHeal && isUnusedRestore(directory);
+  const isBundle = listed?.cluster.bundleOf !== undefined;
+  const isRestored = (selfHeal || isBundle) && isUnusedRestore(directory);
   if (!isRestored && !lacksData(directory)) return undefined;
   const existing = options.existing === true || (!isRestored && hasHadLog(directory));
   // The directory of `up` knows all members, and whether each has started. A bundle may be a copy.
-  const isUp = listed !== undefined && listed.cluster.bundleOf === undefined;
+  const isUp = listed !== undefined && !isBundle;
   const isHealing = selfHeal && (existing || !isUp);
   const mayFound = !existing && config.isJoining !== true;
-  if (!isHealing && !mayFound) return undefined;
+  if (!isRestored && !isHealing && !mayFound) return undefined;
   const port = { config, tls, redirects, listenAddress, web: WAITING_WEB, logger: context.logger };
   const ports = sharedPort(port, loadOnce);
   const { network } = ports;
   if (isRestored && listed !== undefined) {
-    await setAsideIfReused({ ...listed, directory, backupDir, network }, context);
-    if (!lacksData(directory)) return undefined;
+    const member = { ...listed, directory, backupDir, network };
+    if (selfHeal) await setAsideIfReused(member, context);
+    else await rejectIfReused(member, replaceRemedy(config, listed), context);
+    if (!selfHeal || !lacksData(directory)) return undefined;
   }
   const settings: WaitingServer['options'] = {
     intent: isHealing ? 'heal' : 'found',

@@ -1,5 +1,5 @@
 /** A restored bundle that is copied to its machine a second time (S68). */
-import { cpSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { RealClock, systemRandom } from '../../base/node';
@@ -9,6 +9,8 @@ import { pollUntil } from '../../base/test-support/wait';
 import { isMeantToVote } from '../../store/member-id';
 import { restoreCluster } from '../../backup/restore/restore';
 import { backupName } from '../../backup/read/backup-files';
+import { saveSnapshot } from '../../backup/save/snapshot';
+import { openStoreAccess } from '../../setup/connect/store-access';
 import { bundleDirectory } from '../../setup/machines/admin-directory';
 import { openStore } from '../store-entry';
 import { startIdentifiedReplica } from './identified-replica';
@@ -57,4 +59,63 @@ t.test('it heals beside its peers, and serves nothing beside its backups', async
   }
   const outcomes = await Promise.all(NAMES.map((name) => startCopy(name).catch(String)));
   for (const outcome of outcomes) t.match(outcome, /no member has data.*snapshot restore/);
+});
+
+t.test('without self-healing, only a copy of a member that has run is rejected', async (t) => {
+  const at = (...names: string[]): string => join(root, 'default', ...names);
+  const backupDir = at('backups');
+  mkdirSync(backupDir, { recursive: true });
+  await (await openStore({ directory: at('source') })).close();
+  const members = await Promise.all(
+    NAMES.map(async (name) => ({ name, address: await reserveAddress() })),
+  );
+  const restore = async (into: string) => {
+    const flags = { dataDir: at(into), members, replicas: 3, bumpRevision: 1 };
+    return (await restoreCluster(at('source'), flags)).cluster.clusterId;
+  };
+  const start = async (name: string) => {
+    const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
+    const options = { dataDir: at(name), name, backupDir, profile: 'up' } as const;
+    const member = await startIdentifiedReplica(options, context);
+    t.teardown(() => member.close());
+    return member;
+  };
+  const startCopy = (name: string, from = 'first') => {
+    rmSync(at(name), { recursive: true, force: true });
+    cpSync(bundleDirectory(at(from), name), at(name), { recursive: true });
+    return start(name);
+  };
+  const clusterId = await restore('first');
+  const backUp = async (name: string, time: string) => {
+    const file = join(backupDir, backupName(`${clusterId}-${name}`, `2027-01-01T${time}Z`));
+    await saveSnapshot(file, (use) => use(openStoreAccess({ dataDir: at('first') })), {});
+    return file;
+  };
+
+  const [a, b] = await Promise.all([startCopy('a'), startCopy('b')]);
+  const started = async () =>
+    (await a.replica.membership.memberList()).members.filter(({ logId }) => logId).length;
+  await pollUntil(async () => (await started()) === 2, 'two have started');
+  await backUp('a', '00:00:00');
+  await backUp('b', '00:00:00');
+  const late = await startCopy('c');
+  await pollUntil(async () => (await started()) === 3, 'a late first start joins');
+  await b.close();
+  const restarted = await start('b');
+  await late.close();
+  await t.rejects(startCopy('c'), /c has run .* as its peer a shows.*member remove c/);
+
+  const newest = await backUp('a', '01:00:00');
+  for (const member of [a, restarted]) await member.close();
+  // The last of them has taken no backup of its own.
+  for (const name of NAMES) {
+    const outcome = await startCopy(name).catch(String);
+    t.match(outcome, `since its bundle was restored, as ${newest} shows`, name);
+    t.match(outcome, 'snapshot restore with the newest backup');
+  }
+  await t.rejects(start('a'), /has run/, 'a second attempt');
+
+  await restore('second');
+  const [again] = await Promise.all([startCopy('a', 'second'), startCopy('b', 'second')]);
+  await t.resolves(again.replica.kv.currentRevision(), 'a repeated restore, beside those backups');
 });
