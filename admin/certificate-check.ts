@@ -18,6 +18,7 @@ import { apiAddressOf, apiServerNameOf } from '../setup/machines/plan';
 import { digestOf, LOADED_FILES_ROUTE, type LoadedFiles } from '../setup/pki/loaded-files';
 import { peerNameOf, pkiPaths, readPem } from '../setup/pki/pki';
 import { listMembers } from './members';
+import { askForSuccessor } from './successor';
 
 /** A row of `keelson certs check`. */
 export interface ProcessCheck {
@@ -59,6 +60,7 @@ export async function checkCertificates(options: CheckOptions): Promise<readonly
   const cluster = requireClusterFile(paths);
   rejectBundle(paths, cluster);
   rejectCopy(paths, cluster);
+  await askForSuccessor(dataDir);
   const targets = targetsOf(paths, cluster);
   const clock = new RealClock();
   const deadlineMs = clock.monotonicMs() + waitMs;

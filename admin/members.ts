@@ -28,6 +28,7 @@ import type { StoreOptions } from '../setup/settings/options';
 import { ensureMemberCertificate } from '../setup/pki/pki';
 import { openStoreAccess } from '../setup/connect/store-access';
 import { currentMembers } from '../setup/connect/current-members';
+import { rejectSuccessor } from './successor';
 
 const BUSY_RETRY_MS = 100;
 const BUSY_TIMEOUT_MS = 10_000;
@@ -237,23 +238,11 @@ async function withClient<T>(
   const client = createKvClient({ network, clock: new RealClock(), random, endpoints });
   try {
     const follows = options.endpoints === undefined ? true : 'ifDirect';
-    if (layoutOf(options) === 'machines') await rejectSuccessor(client, options);
+    if (layoutOf(options) === 'machines') {
+      rejectSuccessor(options.dataDir, (await client.status()).clusterId);
+    }
     return await run(client, () => currentMembers(client, endpoints, follows));
   } finally {
     client.close();
   }
-}
-
-/** A cluster that has kept the clients accepts the old directory, but not the bundles from it. */
-async function rejectSuccessor(
-  client: AbortableKvClient,
-  { dataDir }: StoreOptions,
-): Promise<void> {
-  const paths = dataPaths(dataDir);
-  const { clusterId } = await client.status();
-  if (clusterId === requireClusterFile(paths).clusterId) return;
-  throw new CommandError(
-    `The machines run cluster ${clusterId}, which has replaced that of ${paths.root}. Set ` +
-      '--data-dir to the directory that the restore has created.',
-  );
 }

@@ -1,4 +1,4 @@
-/** Changes the names of a cluster on several machines. It contacts none, so they keep serving. */
+/** Changes the names of a cluster on several machines. They keep serving meanwhile. */
 import { CommandError } from '../base/failure';
 import {
   dataPaths,

@@ -59,7 +59,7 @@ async function replicaStatus(access: StoreAccess): Promise<ClusterStatus> {
   const { random } = systemRandom();
   const { network, endpoints } = access;
   const client = createKvClient({ network, clock, random, endpoints });
-  const responses = await namedStatus(client);
+  const responses = (await namedStatus(client)).map((each) => withPlainReason(each, access));
   const backups = new Map<string, BackupStatus>();
   const reachable = responses.filter((each) => each.reachable);
   const isUnnamed = access.members.length === 0 && reachable.length < responses.length;
@@ -76,6 +76,18 @@ async function replicaStatus(access: StoreAccess): Promise<ClusterStatus> {
     }),
   );
   return { storage: 'keelson', responses, members: listed ?? access.members, backups };
+}
+
+/** A certificate from the directory's CA without its cluster's name is of another restore. */
+function withPlainReason(response: EndpointStatus, { members }: StoreAccess): EndpointStatus {
+  // Only a directory lists members, and has the cluster's name verified.
+  if (response.reachable || members.length === 0) return response;
+  const other = /altnames.*?DNS:peer\.([0-9a-f]{16})/.exec(response.reason)?.[1];
+  if (other === undefined) return response;
+  const reason =
+    `it runs a bundle of another cluster, ${other}, such as the one before a restore. ` +
+    'Stop it, and start it from its bundle of this cluster';
+  return { ...response, reason };
 }
 
 /** Throws if a member has rejected the login, which would otherwise look like an outage. */

@@ -5,6 +5,10 @@ import { apiAddressOf } from '../../setup/machines/plan';
 import { print, printTable } from './print';
 import { quoteForShell } from '../../base/encoding/shell';
 
+/** Follows the advice to repeat the flags of `serve`. */
+export const NO_FLAGS_NOTE =
+  'A new bundle has none, such as those for backups, encryption or logins.';
+
 /** The command that runs a member's bundle. */
 export function serveCommand(dataDir: string, name: string): string {
   return `keelson serve --data-dir ${quoteForShell(bundleDirectory(dataDir, name))}`;

@@ -1,7 +1,9 @@
 /** Validates a bundle before its processes start. */
+import { X509Certificate } from 'node:crypto';
 import { CommandError } from '../../base/failure';
+import { isOfOtherMachine } from '../../store/replica/withdrawal/records';
 import { readClusterFile, type ClusterMember, type DataPaths } from '../data-dir/data-directory';
-import { peerNameOf, pkiPaths } from '../pki/pki';
+import { peerNameOf, pkiPaths, readPem } from '../pki/pki';
 import { readTlsFiles, validateTls, type TlsSource } from '../pki/tls-files';
 import { hostOf } from './plan';
 
@@ -33,9 +35,22 @@ export function checkBundle(paths: DataPaths, nowMs: number): ClusterMember {
   const [problem] = sources.flatMap((source) =>
     validateTls({ ...source, hasSharedCa: true }, readTlsFiles(source.files), nowMs),
   );
+  rejectOtherCluster(pki.member(member.name).certificate, cluster.clusterId, member);
   if (problem === undefined) return member;
   throw new CommandError(
     `${problem}. Check this machine's clock, or run keelson certs renew and copy ` +
       `bundles/${member.name}/pki here.`,
+  );
+}
+
+/** The directories from before and after a restore have bundles of the same names. */
+function rejectOtherCluster(file: string, clusterId: string, { name }: ClusterMember): void {
+  const names = new X509Certificate(readPem(file)).subjectAltName?.split(', ') ?? [];
+  const dnsNames = names.flatMap((each) => /^DNS:(.*)/.exec(each)?.[1] ?? []);
+  if (!isOfOtherMachine({ dnsNames }, clusterId)) return;
+  throw new CommandError(
+    `The certificate ${file} belongs to another cluster than this bundle, which is of ` +
+      `${clusterId}. Copy bundles/${name}/pki here from the directory that has created the ` +
+      'bundle. After a restore, use only its new directory and the whole bundles in that.',
   );
 }

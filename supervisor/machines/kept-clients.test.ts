@@ -7,6 +7,8 @@ import { nullLogger } from '../../base/ports/logger';
 import { reserveAddress } from '../../base/test-support/free-ports';
 import { renewCertificates } from '../../admin/certificates';
 import { addMember, listMembers, removeMember } from '../../admin/members';
+import { clusterStatus } from '../../admin/status';
+import { askForSuccessor } from '../../admin/successor';
 import { withStoppedMember } from '../../backup/offline/open-member';
 import { restoreCluster, type RestoreOptions } from '../../backup/restore/restore';
 import { saveSnapshot } from '../../backup/save/snapshot';
@@ -16,12 +18,15 @@ import { connectStore } from '../../runtime/store-entry';
 import { openStoreAccess } from '../../setup/connect/store-access';
 import { dataPaths, requireClusterFile } from '../../setup/data-dir/data-directory';
 import { bundleDirectory } from '../../setup/machines/admin-directory';
+import { checkBundle } from '../../setup/machines/check-bundle';
 import { initCluster } from '../../setup/machines/init';
 import { Issuer } from '../../setup/pki/issuer';
 import { loadAuthorities, peerNameOf, pkiPaths, readPem } from '../../setup/pki/pki';
 import { storeClientProfile } from '../../setup/pki/profiles';
 
-const REJECTED = /certificate of a removed member/;
+const FOREIGN = /another cluster's machine: start it from its bundle .* if it has none/;
+/** Only the serial number of such a certificate shows that it is a machine's. */
+const UNNAMED = /certificate of a removed member/;
 const directory = t.testdir();
 
 async function setUp(t: Test) {
@@ -54,7 +59,11 @@ async function setUp(t: Test) {
     return client;
   };
   const rejects = (folder: string, file?: string) =>
-    t.rejects(connect(folder, file, 2_000).get('/k'), REJECTED, `${folder} ${file ?? ''}`);
+    t.rejects(
+      connect(folder, file, 2_000).get('/k'),
+      folder === 'unnamed' ? UNNAMED : FOREIGN,
+      `${folder} ${file ?? ''}`,
+    );
   return { at, clusterId, start, save, restore, connect, rejects };
 }
 
@@ -148,7 +157,7 @@ t.test('clients go on, and no old machine gets in, through two restores', async 
 });
 
 t.test('the machines of a restore get into neither the original nor a sibling', async (t) => {
-  const { start, save, restore, connect, rejects } = await setUp(t);
+  const { at, clusterId, start, save, restore, connect, rejects } = await setUp(t);
   const checkAccess = async (own: string): Promise<void> => {
     for (const folder of ['prod', `${own}/bundles/a`]) {
       await t.resolves(connect(folder).get('/k'), folder);
@@ -160,10 +169,24 @@ t.test('the machines of a restore get into neither the original nor a sibling', 
   await save('backup', 'prod');
   await restore('backup', 'drill', 'prod');
   await checkAccess('prod');
+  const { responses } = await clusterStatus({ dataDir: at('drill') });
+  t.match(responses, [{ reason: `runs a bundle of another cluster, ${clusterId}` }]);
+  await t.resolves(askForSuccessor(at('prod')), 'a restore that does not run replaces nothing');
   await original.close();
   await restore('backup', 'sibling', 'prod');
   await start('sibling');
   await checkAccess('sibling');
+  await t.rejects(askForSuccessor(at('prod')), /has replaced that of/);
+
+  for (const [from, to] of [
+    ['prod', 'drill'],
+    ['sibling', 'prod'],
+  ] as const) {
+    const bundle = dataPaths(bundleDirectory(at(to), 'a'));
+    t.equal(checkBundle(bundle, Date.now()).name, 'a');
+    cpSync(at(`${from}/bundles/a/pki`), bundle.pki, { recursive: true });
+    t.throws(() => checkBundle(bundle, Date.now()), /member-a.crt belongs to another cluster/);
+  }
 });
 
 t.test(

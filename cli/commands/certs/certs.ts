@@ -1,6 +1,7 @@
 /** `keelson certs`. */
 import { RealClock } from '../../../base/node';
 import { listCertificates, renewCertificates } from '../../../admin/certificates';
+import { askForSuccessor } from '../../../admin/successor';
 import type { ClusterFile } from '../../../setup/data-dir/data-directory';
 import { bundleDirectory } from '../../../setup/machines/admin-directory';
 import { hostOf } from '../../../setup/machines/plan';
@@ -20,6 +21,7 @@ export function runCertsList({ dataDir, output }: CertsFlags): void {
 
 /** Renews, and prints what has to be copied where. */
 export async function runCertsRenew({ dataDir }: CertsFlags): Promise<void> {
+  await askForSuccessor(dataDir);
   const { cluster, renewed } = await renewCertificates(dataDir, new RealClock().wallMs());
   print(`Renewed ${renewed.length} certificates. Replace any copies of the kubeconfig.`);
   printCopies(dataDir, cluster);

@@ -2,6 +2,7 @@
 import { quoteForShell } from '../../../base/encoding/shell';
 import { RealClock } from '../../../base/node';
 import { changeNames } from '../../../admin/names';
+import { askForSuccessor } from '../../../admin/successor';
 import type { MachineSettings } from '../../../setup/data-dir/data-directory';
 import { namesOf, withName, withoutName } from '../../../setup/machines/names';
 import { print } from '../../output/print';
@@ -23,6 +24,7 @@ export function runRemoveName(name: string, { dataDir }: NameFlags): Promise<voi
 }
 
 async function run(dataDir: string, change: Parameters<typeof changeNames>[1]): Promise<void> {
+  await askForSuccessor(dataDir);
   const cluster = await changeNames(dataDir, change, new RealClock().wallMs());
   const machines = cluster.machines as MachineSettings;
   const { loadBalancer } = machines;

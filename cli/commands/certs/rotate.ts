@@ -3,6 +3,7 @@ import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { checkCertificates, isBehind } from '../../../admin/certificate-check';
 import { rotateAuthorities, type RotateOptions } from '../../../admin/rotation';
+import { askForSuccessor } from '../../../admin/successor';
 import { dataPaths } from '../../../setup/data-dir/data-directory';
 import { nextStep, readRotationState, type RotationStep } from '../../../setup/pki/rotation-state';
 import { print, printJson, printLines, printTable } from '../../output/print';
@@ -31,6 +32,7 @@ const STEPS: Readonly<Record<RotationStep, { done: string; clients: string; next
 
 /** Runs a step, and prints what has to be done before the next. */
 export async function runCertsRotate(step: RotationStep, flags: RotateOptions): Promise<void> {
+  await askForSuccessor(flags.dataDir);
   const cluster = await rotateAuthorities(step, flags, new RealClock().wallMs());
   const { done, clients, next } = STEPS[step];
   print(done);

@@ -5,7 +5,7 @@ import { hostOf } from '../../../setup/machines/plan';
 import type { StoreOptions } from '../../../setup/settings/options';
 import { peerNameOf } from '../../../setup/pki/pki';
 import { memberIdName } from '../../../store/replica/withdrawal/records';
-import { serveCommand } from '../../output/bundles';
+import { NO_FLAGS_NOTE, serveCommand } from '../../output/bundles';
 import { quoteForShell } from '../../../base/encoding/shell';
 
 /** No lines for a local cluster, where `keelson up` starts the member. */
@@ -19,6 +19,7 @@ export function* joinInstructions(
     const bundle = bundleDirectory(flags.dataDir, name);
     yield `Copy ${bundle} to ${host}: to the same path, or to /var/lib/keelson for systemd.`;
     yield `Start it with: ${serveCommand(flags.dataDir, name)}`;
+    yield `Add the flags of serve that the other machines have. ${NO_FLAGS_NOTE}`;
     yield `Then run: keelson member promote ${name} --wait --data-dir ${quoteForShell(flags.dataDir)}`;
     return;
   }

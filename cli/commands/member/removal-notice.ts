@@ -14,8 +14,10 @@ export function* removalNotice(name: string, flags: StoreOptions): Generator<str
   const paths = dataPaths(flags.dataDir);
   const { machines, bundleOf } = requireClusterFile(paths);
   if (machines === undefined) return;
-  yield `The store now rejects the certificates of ${name}. If its bundle may be in other hands, ` +
-    'rotate the CAs, because it can still sign service account tokens.';
+  yield `The store now rejects the certificates of ${name}, and API servers reject any service ` +
+    'account token that it signs from now on.';
+  yield 'If its bundle may be in other hands, rotate the CAs: clients still accept its ' +
+    'certificates, and services that check only the published keys accept its tokens.';
   if (bundleOf !== undefined) {
     yield 'In the directory that keelson init created, run keelson member remove too, and then:';
     yield '  keelson certs rotate trust';

@@ -10,7 +10,7 @@ import {
 import { takeoverOf } from '../../../backup/restore/restore-source';
 import type { BootstrapFlags } from '../../../setup/data-dir/etcd/identity';
 import type { RevisionSettings } from '../../../store/first-revision';
-import { printBundles } from '../../output/bundles';
+import { NO_FLAGS_NOTE, printBundles } from '../../output/bundles';
 import { print, printError, printErrorLines, printLines } from '../../output/print';
 import { withProgress } from '../../output/progress-line';
 
@@ -29,7 +29,7 @@ const KEPT_NOTE =
   "etcd's clients need the new endpoints and certificates, which up.json lists after the start.";
 const KEPT_MACHINES_NOTE =
   'Kubeconfigs, store certificates, and the tokens from before the backup stay valid. All old bundles are locked out.\n' +
-  'Stop any old machine that still runs, and pass the flags of serve again. Use the new directory from now on.\n' +
+  'Stop any old machine that still runs. Use the new directory from now on.\n' +
   'For a drill, omit --keep-clients: the new directory and its bundles have keys of the old ' +
   'cluster, and give full access to it.';
 const NEW_CREDENTIALS_NOTE =
@@ -52,6 +52,7 @@ export async function runSnapshotRestore(path: string, flags: RestoreFlags): Pro
   if (cluster.machines !== undefined) {
     if (flags.keepClients !== undefined) printLines(KEPT_MACHINES_NOTE);
     else if (!isFromEtcd) printLines(NEW_CREDENTIALS_NOTE);
+    print(`Pass any flags of serve again, on every machine. ${NO_FLAGS_NOTE}`);
     printBundles(flags.dataDir, cluster, hasKubernetesObjects);
   } else {
     const start = restored.lacksFiles ? 'Put back the missing files, then start it' : 'Start it';

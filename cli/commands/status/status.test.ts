@@ -1,6 +1,7 @@
 /** What `keelson status` says of alarms; its table is a test of real processes. */
 import t from 'tap';
 import { foundingConflicts, isServed } from '../../../admin/status';
+import { runningClusterId } from '../../../admin/successor';
 import type { Alarm, MemberStatus } from '../../../store';
 import type { EndpointStatus } from '../../../store/wire';
 import { alarmLines, backupLines, formatLines, lagOf, undeleteLines } from './status';
@@ -92,7 +93,11 @@ t.test('replicas with the same backups share a line', (t) => {
   t.same(backupLines(rows, Date.parse('2027-01-01T13:20:00Z')), [
     'Backups of r0, r3: latest is /b/1, 3h20m old',
     'Backups of r1: FAILED at 11:00: ENOSPC; none yet in /b',
+    'Backups of r2: none reported, unlike the others. Check that it runs with --backup-dir',
   ]);
+  const without = { name: 'r4', backups: null };
+  t.same(backupLines([without], 0), [], 'no member takes backups');
+  t.equal(backupLines([...rows.slice(0, 1), { ...without, reason: 'down' }], 0).length, 1);
   t.match(backupLines(rows, 0)[0], ', 0s old', "on a clock behind the machine's");
   t.end();
 });
@@ -145,5 +150,19 @@ t.test('members of different clusters or foundings are conflicts (S69)', (t) => 
   t.match(beside(member('b', [], { clusterId: 'other' })), [/different clusters/]);
   const founding = { logs: [], conflicts: ['an unlisted member'] };
   t.strictSame(beside(member('b', [], { founding })), ['an unlisted member']);
+  t.end();
+});
+
+t.test('the machines run the cluster that has a leader, or else the only one', (t) => {
+  const of = (clusterId: string, changes: Partial<MemberStatus> = {}): EndpointStatus => {
+    const each = answer('a', 'a', []);
+    return each.reachable ? { ...each, status: { ...each.status, clusterId, ...changes } } : each;
+  };
+  const led = { leaderId: 'a' };
+  t.equal(runningClusterId([of('old'), of('new', led)]), 'new');
+  t.equal(runningClusterId([of('new'), of('', { role: 'empty' })]), 'new');
+  t.equal(runningClusterId([of('old'), of('new')]), undefined);
+  t.equal(runningClusterId([of('old', led), of('new', led)]), undefined);
+  t.equal(runningClusterId([{ address: 'c:1', reachable: false, reason: '' }]), undefined);
   t.end();
 });

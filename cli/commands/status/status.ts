@@ -4,6 +4,7 @@ import { CommandError } from '../../../base/failure';
 import { RealClock } from '../../../base/node';
 import { releaseName } from '../../../base/releases';
 import { clusterStatus, foundingConflicts, isServed } from '../../../admin/status';
+import { rejectSuccessor, runningClusterId } from '../../../admin/successor';
 import type { BackupStatus } from '../../../backup/schedule/status';
 import { objectProblems } from '../../../admin/api/undecodable';
 import { stoppedClusterError } from '../../../setup/data-dir/stopped';
@@ -55,6 +56,9 @@ export interface StatusRow {
   readonly reason?: string;
 }
 
+/** A member that has only just started reports none either. */
+const NO_BACKUPS = 'none reported, unlike the others. Check that it runs with --backup-dir';
+
 const COLUMNS = [
   'name',
   'role',
@@ -102,6 +106,9 @@ export async function runStatus(flags: StatusFlags): Promise<void> {
     if (flags.endpoints === undefined && storage !== 'member' && isServed(responses)) {
       await printObjectProblems(flags.dataDir, storage === 'etcd');
     }
+  }
+  if (flags.endpoints === undefined && storage === 'keelson') {
+    rejectSuccessor(flags.dataDir, runningClusterId(responses));
   }
   const conflicts = foundingConflicts(responses);
   if (conflicts.length > 0) {
@@ -167,10 +174,14 @@ export function undeleteLines(responses: readonly EndpointStatus[]): readonly st
 
 /** The state of each backup schedule. The replicas of one `keelson up` share theirs. */
 export function backupLines(
-  rows: readonly Pick<StatusRow, 'name' | 'backups'>[],
+  rows: readonly Pick<StatusRow, 'name' | 'backups' | 'reason'>[],
   nowMs: number,
 ): readonly string[] {
-  return groupedLines('Backups', rows, ({ backups }) => backups && describeBackups(backups, nowMs));
+  if (rows.every(({ backups }) => backups === null)) return [];
+  const responding = rows.filter(({ reason }) => reason === undefined);
+  return groupedLines('Backups', responding, ({ backups }) =>
+    backups === null ? NO_BACKUPS : describeBackups(backups, nowMs),
+  );
 }
 
 /** One line for all members that have the same state. */

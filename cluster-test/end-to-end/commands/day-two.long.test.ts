@@ -168,7 +168,7 @@ t.test('unchanged clients outlast the life of a cluster', { skip, timeout: 900_0
   // These wait beside the service, whose restored lock must expire first.
   await admin(`mkdir removed && cp -r ../${C}/keelson/cluster.json ../${C}/keelson/pki removed`);
   await Promise.all([
-    t.rejects(admin('keelson kv get /app/named --data-dir removed'), /of a removed member/),
+    t.rejects(admin('keelson kv get /app/named --data-dir removed'), /another cluster's machine/),
     checkTargets(t, hosts),
   ]);
   await hosts.logged('informer', /delete replaced/);

@@ -2,23 +2,22 @@
 import type { Clock } from '../../../base/ports/clock';
 import type { Link, LinkHandler, Network } from '../../../base/ports/network';
 import { CLOSE_CODES, decodeHello } from '../../../raft';
-import { WITHDRAWN, type Withdrawals } from './withdrawals';
+import type { Shown } from './records';
+import type { Withdrawals } from './withdrawals';
 
 const HELLO_TIMEOUT_MS = 5_000;
 
 /** `network`, without the links whose other end has such a certificate, now or later. */
 export function guardedNetwork(network: Network, withdrawals: Withdrawals, clock: Clock): Network {
   const admit = (link: Link): (() => void) | undefined =>
-    withdrawals.admit({ dnsNames: link.peerNames, serialNumber: link.serialNumber }, () =>
-      reject(link),
-    );
+    withdrawals.admit(shownBy(link), () => reject(link, withdrawals));
   return {
     listen: (address, accept) =>
       network.listen(address, (link, protocol) => {
         const release = admit(link);
         if (release === undefined) {
           if (protocol === 'raft') return dismissing(link, withdrawals, clock);
-          reject(link);
+          reject(link, withdrawals);
           return undefined;
         }
         const handler = accept(link, protocol);
@@ -31,7 +30,7 @@ export function guardedNetwork(network: Network, withdrawals: Withdrawals, clock
         ...releasing(handler, () => release?.()),
         onOpen: () => {
           release = admit(link);
-          if (release === undefined) reject(link);
+          if (release === undefined) reject(link, withdrawals);
           else handler.onOpen?.();
         },
       });
@@ -40,8 +39,12 @@ export function guardedNetwork(network: Network, withdrawals: Withdrawals, clock
   };
 }
 
-function reject(link: Link): void {
-  link.close(CLOSE_CODES.certificate, WITHDRAWN);
+function shownBy(link: Link): Shown {
+  return { dnsNames: link.peerNames, serialNumber: link.serialNumber };
+}
+
+function reject(link: Link, withdrawals: Withdrawals): void {
+  link.close(CLOSE_CODES.certificate, withdrawals.reasonFor(shownBy(link)));
 }
 
 function releasing(handler: LinkHandler, release: () => void): LinkHandler {
@@ -58,11 +61,11 @@ function releasing(handler: LinkHandler, release: () => void): LinkHandler {
 
 /** Reads only the hello, because a removed member must learn that it may stop (R56). */
 function dismissing(link: Link, withdrawals: Withdrawals, clock: Clock): LinkHandler {
-  const cancel = clock.after(HELLO_TIMEOUT_MS, () => reject(link));
+  const cancel = clock.after(HELLO_TIMEOUT_MS, () => reject(link, withdrawals));
   return {
     onFrame: (frame) => {
       const memberId = senderOf(frame);
-      if (memberId === undefined || !withdrawals.isRemoved(memberId)) reject(link);
+      if (memberId === undefined || !withdrawals.isRemoved(memberId)) reject(link, withdrawals);
       else link.close(CLOSE_CODES.removedMember, `member ${memberId} was removed from the cluster`);
     },
     onClose: cancel,

@@ -73,7 +73,11 @@ t.test('a record covers the certificates of its member, and none that others nee
 
 t.test('a removed member whose hello takes nearly 5 s learns of its removal (R56)', async (t) => {
   const clock = new ManualClock();
-  const withdrawals = { admit: () => undefined, isRemoved: (id: string) => id === REMOVED };
+  const withdrawals = {
+    admit: () => undefined,
+    reasonFor: () => '',
+    isRemoved: (id: string) => id === REMOVED,
+  };
   const { promise: accepting, resolve } = Promise.withResolvers<Acceptor>();
   const network = { listen: (_address: string, accept: Acceptor) => resolve(accept) };
   const guarded = guardedNetwork(

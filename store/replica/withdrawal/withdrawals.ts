@@ -9,6 +9,9 @@ import { isOfOtherMachine, isWithdrawn, marksOf, PREFIX, recordOf, type Shown } 
 /** What the holder of a withdrawn certificate is told. A WebSocket's close has 120 bytes for it. */
 export const WITHDRAWN =
   "certificate of a removed member: add the machine again, and use the new member's certificates";
+const FOREIGN =
+  "certificate of another cluster's machine: start it from its bundle of the restore, or add it " +
+  'if it has none';
 
 const LOG_INTERVAL_MS = 60_000;
 
@@ -45,6 +48,11 @@ export class Withdrawals {
     if (this.#rejects(shown)) return undefined;
     this.#open.set(close, shown);
     return () => void this.#open.delete(close);
+  }
+
+  /** What to tell the holder of a certificate that is not admitted. */
+  reasonFor(shown: Shown): string {
+    return this.#isForeign(shown) ? FOREIGN : WITHDRAWN;
   }
 
   /** Call it after each applied batch. */
@@ -129,17 +137,22 @@ export class Withdrawals {
     }
   }
 
+  #isForeign(shown: Shown): boolean {
+    const { onlyClusterId } = this.#parts;
+    return onlyClusterId !== undefined && isOfOtherMachine(shown, onlyClusterId);
+  }
+
   #rejects(shown: Shown): boolean {
-    const { state, clock, logger, onlyClusterId } = this.#parts;
+    const { state, clock, logger } = this.#parts;
     const isRemoved =
       this.#marks.size > 0 && isWithdrawn(shown, this.#marks, state.current.members());
-    const isForeign = onlyClusterId !== undefined && isOfOtherMachine(shown, onlyClusterId);
+    const isForeign = this.#isForeign(shown);
     if (!isRemoved && !isForeign) return false;
     if (clock.monotonicMs() - this.#loggedMs >= LOG_INTERVAL_MS) {
       this.#loggedMs = clock.monotonicMs();
-      const message = isRemoved
-        ? 'rejected the certificate of a removed member'
-        : "rejected the certificate of another cluster's machine";
+      const message = isForeign
+        ? "rejected the certificate of another cluster's machine"
+        : 'rejected the certificate of a removed member';
       logger.warn(message, { names: shown.dnsNames.join() });
     }
     return true;
