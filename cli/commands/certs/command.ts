@@ -9,7 +9,7 @@ import type { NameFlags } from './names';
 export function registerCerts(program: Command): void {
   const certs = program
     .command('certs')
-    .description('List and renew certificates, change their names, and rotate the CAs.');
+    .description('List, renew and rotate certificates, or change names.');
   const commands = (): typeof import('./certs') => require('./certs') as typeof import('./certs');
   certs
     .command('list')
@@ -55,7 +55,7 @@ function registerNames(certs: Command): void {
   certs
     .command('remove-name <host>')
     .description(
-      'Remove a DNS name or a load balancer from a cluster on several machines.\n\n' +
+      'Remove a DNS name or a load balancer from a cluster of machines.\n\n' +
         "Once you have copied each bundle's pki directory, clients that dial it reject the servers.",
     )
     .addOption(dataDirOption())

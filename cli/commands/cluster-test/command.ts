@@ -26,7 +26,7 @@ export function registerClusterTest(program: Command): void {
   const command = program
     .command('cluster-test')
     .description(
-      'Inject faults into a test cluster, and check it or your own program.\n\n' +
+      'Test a cluster or your own program under faults.\n\n' +
         'With a command, runs copies of it under faults, and shrinks a failure to the few faults ' +
         "that cause it. Without one, runs keelson's own clients. That report lists each fault, " +
         'how long writes were unavailable, and any violated guarantee.',

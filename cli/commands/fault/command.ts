@@ -77,7 +77,7 @@ export function registerFault(program: Command): void {
   const fault = program
     .command('fault')
     .description(
-      'Inject faults into requests and watches of the API or the store.\n\n' +
+      "Inject faults into the API's or the store's requests.\n\n" +
         'The API needs a server started with --memory or --enable-faults, and cluster-admin. ' +
         'The store needs the --data-dir of `keelson up --enable-faults`.',
     );

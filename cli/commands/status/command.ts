@@ -7,7 +7,7 @@ import type { StatusFlags } from './status';
 export function registerStatus(program: Command): void {
   const command = program
     .command('status')
-    .description("Show each replica's role, revision, size and release, and the backups.")
+    .description("Show each replica's role, revision, size and backups.")
     .addOption(outputOption('table'))
     .addHelpText(
       'after',
