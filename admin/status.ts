@@ -85,8 +85,8 @@ function withPlainReason(response: EndpointStatus, { members }: StoreAccess): En
   const other = /altnames.*?DNS:peer\.([0-9a-f]{16})/.exec(response.reason)?.[1];
   if (other === undefined) return response;
   const reason =
-    `it runs a bundle of another cluster, ${other}, such as the one before a restore. ` +
-    'Stop it, and start it from its bundle of this cluster';
+    `it runs a bundle of another cluster, ${other}, from before or after a restore. ` +
+    'Check --data-dir. Only if this cluster is to replace that one, copy its bundle there';
   return { ...response, reason };
 }
 

@@ -24,23 +24,32 @@ export const SEARCH_MS = 10_000;
 /** A member's name may follow the ID. Another ID marks the backups of a copy. */
 const AFTER_ID = /^(-(?![0-9a-f]{16}(-|$)).*)?$/;
 
+/** The file that `find` gives. A search that fails or hangs gives a warning instead. */
+export function searchBackups(
+  { backupDir, clock, logger }: Pick<BackupCheck, 'backupDir' | 'clock' | 'logger'>,
+  find: (signal: AbortSignal) => Promise<string | undefined>,
+): Promise<string | undefined> {
+  const ended = new AbortController();
+  const timeout = delay(clock, SEARCH_MS, ended.signal).then(() => {
+    throw new Error(`it has not responded for ${SEARCH_MS / 1000} s`);
+  });
+  return Promise.race([find(ended.signal), timeout])
+    .catch((error: unknown) => {
+      const fields = { backupDir, cause: describeThrown(error) };
+      logger.warn('cannot read the backups, so an old copy would start unnoticed', fields);
+      return undefined;
+    })
+    .finally(() => ended.abort());
+}
+
 /** Throws if a backup has writes that the member lacks. */
 export async function rejectOldCopy(
   check: BackupCheck,
   member: SoleLog,
   find = findLaterBackup,
 ): Promise<void> {
-  const { backupDir, location, clock, logger } = check;
-  const ended = new AbortController();
-  const timeout = delay(clock, SEARCH_MS, ended.signal).then(() => {
-    throw new Error(`it has not responded for ${SEARCH_MS / 1000} s`);
-  });
-  const file = await Promise.race([find(check, member, ended.signal), timeout])
-    .catch((error: unknown) => {
-      const fields = { backupDir, cause: describeThrown(error) };
-      logger.warn('cannot read the backups, so an old copy would start unnoticed', fields);
-    })
-    .finally(() => ended.abort());
+  const { location } = check;
+  const file = await searchBackups(check, (signal) => find(check, member, signal));
   if (file === undefined) return;
   throw new CommandError(
     `${location} is an old copy: its backup ${file} has later writes. If its latest directory ` +

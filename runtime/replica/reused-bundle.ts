@@ -10,6 +10,7 @@ import type { Network } from '../../base/ports/network';
 import { describeLossRemedy } from '../../raft/identity/loss-remedy';
 import { askMembers, withLogin } from '../../store/wire';
 import { backupFiles, readBackup } from '../../backup/read/backup-files';
+import { searchBackups } from '../../backup/read/later-backups';
 import {
   unusedPath,
   type ClusterFile,
@@ -82,7 +83,12 @@ async function witnessOfRun(
   member: BundleMember,
   context: ServiceContext,
 ): Promise<string | undefined> {
-  return (await peerThatKnows(member, context)) ?? (await backupThatKnows(member));
+  const peer = await peerThatKnows(member, context);
+  const { backupDir } = member;
+  if (peer !== undefined || backupDir === undefined) return peer;
+  return searchBackups({ ...context, backupDir }, (signal) =>
+    backupThatKnows(member, backupDir, signal),
+  );
 }
 
 async function peerThatKnows(
@@ -101,19 +107,23 @@ async function peerThatKnows(
  * Each restore has a new cluster ID, so a backup under this one is from after it. That of another
  * member counts only by its member table, since this one may be late for its first start.
  */
-async function backupThatKnows(member: BundleMember): Promise<string | undefined> {
-  const { cluster, own, backupDir } = member;
-  // The schedule reports a directory that cannot be read.
-  const files = backupDir === undefined ? [] : await backupFiles(backupDir).catch(() => []);
+async function backupThatKnows(
+  { cluster, own }: BundleMember,
+  backupDir: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const failures: unknown[] = [];
   const prefix = `${cluster.clusterId}-`;
-  for (const { owner, path, isPartial } of files.toReversed()) {
+  for (const { owner, path, isPartial } of (await backupFiles(backupDir)).toReversed()) {
+    signal.throwIfAborted();
     if (owner === prefix + own.name) return path;
     if (isPartial || !owner.startsWith(prefix)) continue;
-    const content = await readBackup(path);
+    const content = await readBackup(path).catch((error: unknown) => void failures.push(error));
     // A missing entry shows nothing here, since the file may be damaged.
     const entries = content?.members.filter(({ name }) => name === own.name);
     if (showsRun(entries, own)) return path;
   }
+  if (failures.length > 0) throw failures[0];
   return undefined;
 }
 
