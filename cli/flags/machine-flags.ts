@@ -25,7 +25,7 @@ export function machineApiOptions(): readonly Option[] {
     ).argParser(address),
     new Option(
       '--tls-san <name>',
-      "additional host name or IP for the certificates; repeatable",
+      'additional host name or IP for the certificates; repeatable',
     ).argParser(nameList),
   ];
 }
