@@ -19,7 +19,8 @@ import type { SegmentFiles } from './segment-files';
 /** Whether the log has space for entries. */
 export type ReserveState = 'ok' | 'noSpace';
 
-const RETRY_MS = { first: 500, max: 16_000 };
+/** Writes are rejected until the next try, which under a quota writes a part of a segment. */
+const RETRY_MS = { first: 500, max: 4_000 };
 const WRITER_POLL_MS = 2;
 
 export interface ReserveOptions {

@@ -343,3 +343,12 @@ t.test('starts that lack space to copy a large last batch lose nothing', async (
     t.same([log.lastIndex(), log.initialState().hardState], [1, vote]);
   }
 });
+
+t.test('writes resume within seconds, however long the disk has been full', async (t) => {
+  const { machine, wal } = await full('long');
+  await machine.simulator.runFor(31_000);
+  t.equal(wal.reserve, 'noSpace');
+  machine.disk.conditions.capacityBytes = Infinity;
+  await machine.simulator.runFor(4_500);
+  t.equal(wal.reserve, 'ok');
+});
