@@ -11,7 +11,6 @@
  */
 import type * as Fs from 'node:fs';
 import type { MessagePort, Worker } from 'node:worker_threads';
-import { describeWithCauses } from '../../thrown';
 import { startThread } from '../process/inheritance';
 
 /** What one request may carry; longer writes take several, and the last one syncs. */
@@ -72,9 +71,9 @@ export class DiskWorker {
     );
     this.#worker.on('message', (response: WriteResponse) => this.#finish(response));
     this.#worker.on('messageerror', (error) => void this.#stop(error));
-    this.#worker.on('error', (cause) => {
-      const message = `the WAL writer thread has crashed: ${describeWithCauses(cause)}`;
-      this.#failure ??= new Error(message, { cause });
+    // What a thread has thrown arrives as a copy, which `Error.isError` rejects.
+    this.#worker.on('error', (cause: NodeJS.ErrnoException) => {
+      this.#failure ??= Object.assign(new Error(cause.message, { cause }), { code: cause.code });
     });
     this.#worker.on('exit', () => this.#rejectAll());
     // The thread keeps the process alive only while a write is pending.
