@@ -78,7 +78,7 @@ export const FEATURE_SETTINGS = {
   },
   enableFaults: {
     kind: 'switch',
-    help: 'allow `keelson fault`; for test clusters only',
+    help: 'allow `keelson fault`; for tests only',
   },
   enablePriorityAndFairness: {
     kind: 'boolean',
