@@ -5,15 +5,18 @@ import t from 'tap';
 import { RealClock, systemRandom } from '../../base/node';
 import { nullLogger } from '../../base/ports/logger';
 import { reserveAddress } from '../../base/test-support/free-ports';
+import { ManualClock } from '../../base/test-support/manual-clock';
 import { pollUntil } from '../../base/test-support/wait';
 import { isMeantToVote } from '../../store/member-id';
 import { restoreCluster } from '../../backup/restore/restore';
 import { backupName } from '../../backup/read/backup-files';
+import { SEARCH_MS } from '../../backup/read/later-backups';
 import { saveSnapshot } from '../../backup/save/snapshot';
 import { openStoreAccess } from '../../setup/connect/store-access';
 import { bundleDirectory } from '../../setup/machines/admin-directory';
 import { openStore } from '../store-entry';
 import { startIdentifiedReplica } from './identified-replica';
+import { rejectIfReused, type BundleMember } from './reused-bundle';
 
 const NAMES = ['a', 'b', 'c'];
 const root = t.testdir();
@@ -118,4 +121,37 @@ t.test('without self-healing, only a copy of a member that has run is rejected',
   await restore('second');
   const [again] = await Promise.all([startCopy('a', 'second'), startCopy('b', 'second')]);
   await t.resolves(again.replica.kv.currentRevision(), 'a repeated restore, beside those backups');
+});
+
+t.test('a backup volume that fails or hangs gives a warning, and stops no start', async (t) => {
+  const backupDir = join(root, 'unreadable');
+  const clusterId = '0123456789abcdef';
+  const own = { name: 'a' };
+  const member = { cluster: { clusterId, members: [own] }, own, backupDir, directory: 'a' };
+  const clock = new ManualClock();
+  const causes: unknown[] = [];
+  const warn = (_: string, fields?: Record<string, unknown>) => causes.push(fields?.['cause']);
+  const context = { clock, random: systemRandom().random, logger: { ...nullLogger, warn } };
+  const check = () => rejectIfReused(member as unknown as BundleMember, 'replace it', context);
+  const addBackup = (name: string, time: string) =>
+    writeFileSync(join(backupDir, backupName(`${clusterId}-${name}`, `2027-01-01T${time}Z`)), 'x');
+
+  writeFileSync(backupDir, '');
+  await check();
+  t.match(causes.splice(0), [/ENOTDIR/]);
+
+  rmSync(backupDir);
+  mkdirSync(backupDir);
+  addBackup('b', '01:00:00');
+  await t.resolves(check(), "another member's damaged backup shows nothing");
+  addBackup('a', '00:00:00');
+  await t.rejects(check(), /a has run/, 'and hides no older one');
+  t.same(causes, []);
+
+  // Time passes without a turn of the event loop, so the volume cannot respond.
+  const hanging = check();
+  while (clock.pending === 0) await Promise.resolve();
+  clock.advance(SEARCH_MS);
+  await hanging;
+  t.match(causes, [/has not responded for 10 s/]);
 });
