@@ -11,6 +11,7 @@ const proseOf = (page: string) => read(page).replace(/^```[^]*?^```/gm, '');
 
 const pages = [
   'apiserver/DETAILS.md',
+  'store/DETAILS.md',
   'testing/explore/DETAILS.md',
   'workloads/DETAILS.md',
   ...readdirSync(root),

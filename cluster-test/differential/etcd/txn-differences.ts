@@ -1,7 +1,7 @@
 /**
  * The known differences of transactions. None is taken on trust: each names a related request,
  * without the cause of the difference, to which both stores must then respond alike. That also
- * keeps their states equal. docs/details/store.md lists them for users.
+ * keeps their states equal. store/DETAILS.md lists them for users.
  */
 import { NO_ID } from '../../../base/encoding/hex-id';
 import type { KeyValue, Revision } from '../../../store';

@@ -34,7 +34,7 @@ const BUNDLED = `
   import * as store from 'keelson/store';
   import scenario from './library-scenario.js';
   scenario[process.argv[2]](store, process.env.MEMBER).then(() => console.log('done'), console.error);`;
-/** As in docs/details/library.md. */
+/** As in docs/store/library.md. */
 const BANNER = `import { createRequire } from 'node:module';
   const require = createRequire(import.meta.url), __filename = import.meta.filename, __dirname = import.meta.dirname;`;
 

@@ -1,6 +1,6 @@
 /**
  * Generated workloads on simulated members: slow transactions among fast updates. Each must commit
- * within a few runs, and no update may wait longer than `docs/details/library.md` says.
+ * within a few runs, and no update may wait longer than `store/DETAILS.md` says.
  * `KEELSON_SEEDS=from..to` chooses other seeds.
  */
 import t from 'tap';
