@@ -2,6 +2,9 @@
  * Turns the collected records into a state that opens, and what they lack into doubts. The hashes
  * have the last word: if the records match them, nothing current is lost but the values that the
  * index names. If they do not, and no hole or gap explains that, anything may be wrong.
+ *
+ * So a hole can mask a second damage that a merge has given valid checksums, if that leaves no bad
+ * record and no gap.
  */
 import { utf8 } from '../../base/encoding/bytes';
 import { hash128ToHex, subtractHash128, type Hash128 } from '../../base/encoding/hash128';

@@ -1,6 +1,6 @@
 /**
- * The one place in which a member decides whether it may serve (docs/internals/identity.md). The
- * callers only ask peers, and do what it says.
+ * The one place in which a member decides whether it may serve (raft/RULES.md, "Founding and
+ * joining"). The callers only ask peers, and do what it says.
  */
 import type { Decision, EmptyMember, View } from './claims';
 import { decideEmpty } from './empty-member';

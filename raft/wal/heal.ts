@@ -4,6 +4,13 @@
  *   the state covers the holes ............. keep the log after them
  *   the end is intact, and it has peers .... keep the log before them; a leader resends the rest
  *   otherwise .............................. change nothing, and say what a repair would lose
+ *
+ * An earlier run, the state, or another member's run fills a hole only if it is certain to have the
+ * entry before the later run. That holds if both have an entry with the same index and term, if one
+ * leader created the two adjacent entries, or if both have committed that index. A member that has
+ * been alone since its applied index never replaces entries, so all of its own count as committed.
+ * An earlier run that is more up to date than the log's end is a tail that a leader has replaced,
+ * and is never kept as the log.
  */
 import { hasCode } from '../../base/error';
 import type { SnapshotMeta } from '../core';

@@ -1,6 +1,9 @@
 /**
  * Reads what is left of a log with holes (docs/internals/wal-format.md#holes): every intact batch,
  * also past the damage. Batches that follow each other form a run. It changes nothing.
+ *
+ * The last run has the true term, vote and end of the log if only zeros or a torn batch follow it,
+ * and neither the state nor `synced-end` is ahead of it.
  */
 import { viewOf } from '../../base/encoding/bytes';
 import type { Disk } from '../../base/ports/disk';

@@ -8,6 +8,10 @@
  *        ┌── no space for a spare ──┐
  *       ok                       noSpace
  *        └──── spare is created ────┘
+ *
+ * A member that starts on a full disk trims its last segment, and creates one just large enough for
+ * the last batch and some votes. Without space for that copy, the log does not open until space is
+ * freed, and loses nothing.
  */
 import { backoff } from '../../base/backoff';
 import { isNoSpace } from '../../base/no-space';

@@ -1,6 +1,9 @@
 /**
  * Reads a LevelDB directory in a child process. On some corruption LevelDB aborts its process, and
  * only a parent can tell that from a kill or a power cut (S7).
+ *
+ * A member with peers does this after four starts without a full scrub or a clean shutdown, and
+ * then scrubs the state before use. A packaged program cannot start Node.js, so it only scrubs.
  */
 import { once } from 'node:events';
 import { spawn } from '../../base/node/process/child-process';

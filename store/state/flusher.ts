@@ -2,6 +2,9 @@
  * Advances `durableAppliedIndex` (S4). The engine moves all writes into files that survive a power
  * cut, then `meta.flushed` records the index, up to which the Raft log may be released (R40). The
  * check at open starts at `meta.flushed`, so the journal is kept from the previous flush on.
+ *
+ * Each flush holds a thread until LevelDB's running merge ends, so only a few may wait. A further
+ * one is postponed: writes go on, LevelDB starts logs by itself, and the Raft log grows.
  */
 import { assert } from '../../base/assert';
 import type { FaultPoint } from '../../base/ports/fault-point';

@@ -1,4 +1,15 @@
-/** `npm run bench -- work --growth`: how each job's cost grows with ten times the size. */
+/**
+ * `npm run bench -- work --growth`: how each job's cost grows with ten times the size.
+ *
+ * Each feature runs through each interface, at a usual size and at ten times that. The factors of
+ * CPU time and of peak memory stand beside the factor that the job needs: 1 for a small change in a
+ * large store, and 10 for a job that handles everything. A factor over twice that is a gap, but
+ * memory may always grow tenfold. To add a row, add a job to a scene in `scenes/`.
+ *
+ * Warm-up and fixed costs would hide growth. So most scenes run without V8's optimizing compilers,
+ * and their times are several times those of a real server. The factors leave out the memory at
+ * size 1, and for a linear job its time there. Repeat a row near its limit on an idle machine.
+ */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { builtPath } from '../../../base/node/package-info';

@@ -9,6 +9,9 @@
  * Until then the member only reports its status, and neither serves nor votes. Its log is intact,
  * so its votes and acknowledgements still hold, and entries that the snapshot lacks come from the
  * log or the leader. After a crash the corrupt state is still active, and the rebuild restarts.
+ *
+ * The member needs no quorum, and waits if no peer is healthy. Afterwards it votes at once, but
+ * serves clients only when it has applied its whole log, since they may have seen those entries.
  */
 import { abortable, onAbort } from '../../../base/async/abortable';
 import { delay } from '../../../base/ports/clock';

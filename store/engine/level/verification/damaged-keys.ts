@@ -1,6 +1,10 @@
 /**
  * The keys that damage found while the database runs may affect. No read may reach LevelDB there:
  * a bad block can abort the process, and a sector that the disk cannot read raises SIGBUS (S7).
+ *
+ * A scan that begins below the end of a bad block is rejected too, since LevelDB reads beyond a
+ * scan's range. Records are then read by seeks, because LevelDB merges a table that some hundred
+ * lookups have passed. A stop does not flush, since a new table can cause a merge too.
  */
 import { bytesId, keyAfter } from '../../../../base/encoding/bytes';
 import type { EngineRange } from '../../engine';

@@ -6,6 +6,9 @@
  * - the tables that it may have used, by their keys;
  * - all tables that have left their level by the time it ends. A merge can spread one damaged key
  *   over its whole output.
+ *
+ * A start verifies everything first on a disk without hard links, after damage was found, and after
+ * three crashes in a row during this check.
  */
 import { isAborted } from '../../../../base/async/is-aborted';
 import { mark } from '../../../../base/mark';
