@@ -2,7 +2,7 @@
  * The keys of service-account tokens: `service-account.key` signs, and `service-account.pub` lists
  * the public keys that are accepted. So a signing key is replaced by deleting it: the next start
  * makes another one, and its tokens are good beside those of the old one
- * (docs/kubernetes/serving.md).
+ * (admin/DETAILS.md).
  */
 import { createSigningKey, publicKeyOf } from '../../base/node';
 import { readOptionalFile, writePrivateFile } from '../data-dir/data-directory';

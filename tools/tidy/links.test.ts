@@ -10,6 +10,7 @@ const read = (path: string) => readFileSync(join(root, path), 'utf8');
 const proseOf = (page: string) => read(page).replace(/^```[^]*?^```/gm, '');
 
 const pages = [
+  'admin/DETAILS.md',
   'apiserver/DETAILS.md',
   'store/DETAILS.md',
   'testing/explore/DETAILS.md',

@@ -353,19 +353,11 @@ t.test('a TLS setting is applied, rejected or named in a warning', (t) => {
   t.end();
 });
 
-t.test('the manual names every setting that is honoured or rejected', (t) => {
-  const page = readFileSync(join(packageRoot(), 'docs/store/leaving-etcd.md'), 'utf8');
-  const isNamed = (name: string) =>
-    [name, name.replace(/^(experimental|peer)-/, '')].some((each) =>
-      new RegExp(`\`(--)?${each}[\`=]`).test(page),
-    );
-  const missing = Object.entries(ETCD_SETTINGS).filter(
-    ([name, { treatment }]) => treatment !== 'ignored' && !isNamed(name),
-  );
-  t.same(
-    missing.map(([name]) => name),
-    ['help', 'version'],
-  );
+t.test('the reference names every setting', (t) => {
+  const page = readFileSync(join(packageRoot(), 'docs/reference/commands.md'), 'utf8');
+  const listed = new Set(page.match(/(?<=^ {2}--)[\w-]+/gm));
+  const missing = Object.keys(ETCD_SETTINGS).filter((name) => !listed.has(name));
+  t.same(missing, []);
   t.end();
 });
 

@@ -1,6 +1,7 @@
 /**
  * Takes three members from plaintext to mutual TLS, new URLs and a new CA, by the steps of
- * docs/store/certificates.md. A real kube-apiserver writes throughout, and no request may fail.
+ * admin/DETAILS.md and docs/store/certificates.md. A real kube-apiserver writes throughout, and no
+ * request may fail.
  */
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
