@@ -1,6 +1,6 @@
 /** What the simulated controllers are given, beyond what every controller gets. */
 import type { Controller, ControllerContext } from '../apiserver/controllers';
-import type { WorkloadHost } from '../apiserver/test-cluster-surface';
+import type { WorkloadHost } from '../apiserver/workbench-surface';
 import type { CertificateIssuer } from '../base/ports/certificate-issuer';
 import type { NodeOptions } from './node-options';
 import type { PodRuntime } from './pod-runtime';

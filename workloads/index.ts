@@ -4,7 +4,7 @@
  */
 /* eslint-disable @typescript-eslint/no-require-imports -- `require` is what the bundler follows */
 import type { ControllerFactory } from '../apiserver/controllers';
-import type { WorkloadHost, Workloads } from '../apiserver/test-cluster-surface';
+import type { WorkloadHost, Workloads } from '../apiserver/workbench-surface';
 import type { SimulatedController, WorkloadOptions } from './context';
 import { checkNodeOptions, controlPlaneNames } from './node-options';
 import { podLimitedClient } from './pod-limit';

@@ -1,5 +1,5 @@
 /** Events as values, so that a pure plan can say what to record. */
-import { SKIP_CHECK } from '../apiserver/test-cluster-surface';
+import { SKIP_CHECK } from '../apiserver/workbench-surface';
 import {
   EVENTS,
   type Client,

@@ -4,7 +4,7 @@ import type {
   ClientStreams,
   EnteredContainer,
   ProcessControl,
-} from '../apiserver/test-cluster-surface';
+} from '../apiserver/workbench-surface';
 import type { ClusterNetwork, PodNetworking } from './cluster-network';
 import type { NodePath } from './node-options';
 

@@ -1,6 +1,6 @@
 /** How the parts of the simulation recognize a simulated Node and its state. */
 import type { Node } from '../apiserver/controllers';
-import { SIMULATED_LABEL } from '../apiserver/test-cluster-surface';
+import { SIMULATED_LABEL } from '../apiserver/workbench-surface';
 
 export { SIMULATED_LABEL };
 

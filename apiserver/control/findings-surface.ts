@@ -1,4 +1,4 @@
-/** What the findings may use of the API server, besides the folders open to the test cluster. */
+/** What the findings may use of the API server, besides the folders open to the workbench. */
 export { WELL_KNOWN } from '../auth';
 export type { ControlDependencies } from './dependencies';
 export { finalizerManager } from './inspection/blockers';

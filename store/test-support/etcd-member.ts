@@ -17,7 +17,7 @@ import type { Given, Method, MethodKind } from '../etcd/proto';
 import type { MemberList } from '../membership';
 import { openLocalStore } from '../replica';
 
-/** The IDs of the test cluster and member. */
+/** The IDs of this member and its cluster. */
 export const SERVED = { clusterId: 'c1d0e5f0a1b2c3d4', memberId: 'a1d0e5f0a1b2c3d4' } as const;
 
 /** A range of everything. */

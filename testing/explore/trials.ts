@@ -6,7 +6,7 @@
  * 2. It does not occur in clean runs with the same timing.
  * 3. It outlasts `retryDelay` in a replay, and a clean run that waits as long does not have it.
  */
-import type { Finding } from '../../apiserver/test-cluster-surface';
+import type { Finding } from '../../apiserver/workbench-surface';
 import type { Clock } from '../../base/ports/clock';
 import type { CleanRuns } from './clean-runs';
 import { causeOf, judgeFindings, judgeState } from './model/judge';

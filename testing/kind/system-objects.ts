@@ -4,7 +4,7 @@
  */
 import { stringify } from 'yaml';
 import type { JsonObject } from '../../apiserver/machinery/object';
-import { parseClusterIpRanges } from '../../apiserver/test-cluster-surface';
+import { parseClusterIpRanges } from '../../apiserver/workbench-surface';
 import { API_NODE_PORT, GATEWAY_IP, type NamedNode } from '../../workloads';
 import { CLUSTER_DOMAIN } from '../../workloads/cluster-network';
 import { controlPlaneNames } from '../../workloads/node-options';

@@ -154,19 +154,19 @@ export function importViolation(from: string, to: string): string | undefined {
   return `crosses from ${fromFolder} to ${toFolder}`;
 }
 
-/** The parts of the API server that the whole test cluster may import. */
-const OPEN_TO_TEST_CLUSTER = /^apiserver\/(machinery\/|(features|controllers)\/index\.ts$)/;
+/** The parts of the API server that the whole workbench may import. */
+const OPEN_TO_WORKBENCH = /^apiserver\/(machinery\/|(features|controllers)\/index\.ts$)/;
 
-/** For each part of the test cluster, the other files of the API server that it may import. */
+/** For each part of the workbench, the other files of the API server that it may import. */
 const SURFACES: readonly (readonly [part: RegExp, surface: RegExp])[] = [
-  [/^(workloads|testing\/(images|kind|explore))\//, /^apiserver\/test-cluster-surface\.ts$/],
+  [/^(workloads|testing\/(images|kind|explore))\//, /^apiserver\/workbench-surface\.ts$/],
   [/^apiserver\/control\/findings\//, /^apiserver\/control\/finding(s\/|s-surface|-contract)/],
 ];
 
 function surfaceViolation(from: string, to: string): string | undefined {
   const surface = SURFACES.find(([part]) => part.test(from))?.[1];
   if (surface === undefined || topFolderOf(to) !== 'apiserver') return undefined;
-  if (surface.test(to) || OPEN_TO_TEST_CLUSTER.test(to)) return undefined;
+  if (surface.test(to) || OPEN_TO_WORKBENCH.test(to)) return undefined;
   return `bypasses the surface ${String(surface)}`;
 }
 

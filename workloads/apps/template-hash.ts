@@ -2,7 +2,7 @@
 import type { ObjectMeta, PodTemplateSpec } from '../../apiserver/controllers';
 import { canonicalJson } from '../../apiserver/machinery/json';
 import type { Json } from '../../apiserver/machinery/object';
-import { escapeLikeGo } from '../../apiserver/test-cluster-surface';
+import { escapeLikeGo } from '../../apiserver/workbench-surface';
 
 /** What Kubernetes writes for the digits 0 to 9, so that a hash never spells a word. */
 const DIGIT_LETTERS = '456789bcdf';

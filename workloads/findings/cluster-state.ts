@@ -1,5 +1,5 @@
 /** Reads what the checks judge, and indexes it by namespace. */
-import type { ClusterReader, ProcessInfo } from '../../apiserver/test-cluster-surface';
+import type { ClusterReader, ProcessInfo } from '../../apiserver/workbench-surface';
 import * as api from '../../apiserver/controllers';
 import { keyIn, keyOf, kindOf, type Kind, type StoredObject } from '../../apiserver/controllers';
 import { referencesOf } from '../kubelet';

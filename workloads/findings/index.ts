@@ -6,7 +6,7 @@ import type {
   ProcessInfo,
   WorkloadFinding,
   WorkloadKind,
-} from '../../apiserver/test-cluster-surface';
+} from '../../apiserver/workbench-surface';
 import { blockedDrains } from './blocked-drains';
 import { readCluster, type ClusterState } from './cluster-state';
 import { deletedWorkloads } from './deleted-workloads';

@@ -1,5 +1,5 @@
 /** The workloads and claims that `helm install --wait` would wait for, each with its root cause. */
-import { FINDINGS_PER_KIND_MAX } from '../../apiserver/test-cluster-surface';
+import { FINDINGS_PER_KIND_MAX } from '../../apiserver/workbench-surface';
 import {
   conditionOf,
   controllerOf,

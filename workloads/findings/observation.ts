@@ -1,5 +1,5 @@
 /** The result of a check, and the phrases that checks share. */
-import type { WorkloadFinding } from '../../apiserver/test-cluster-surface';
+import type { WorkloadFinding } from '../../apiserver/workbench-surface';
 
 /** A finding without its kind. */
 export type Observation = Omit<WorkloadFinding, 'kind'>;

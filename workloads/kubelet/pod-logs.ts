@@ -2,7 +2,7 @@
 import { utf8 } from '../../base/encoding/bytes';
 import type { Clock } from '../../base/ports/clock';
 import { Client, NODES, type Pod } from '../../apiserver/controllers';
-import type { Loopback, PodLogRequest, PodLogSource } from '../../apiserver/test-cluster-surface';
+import type { Loopback, PodLogRequest, PodLogSource } from '../../apiserver/workbench-surface';
 import { objectsAt, textAt } from '../../apiserver/machinery/fields';
 import { parseTime } from '../../apiserver/machinery/time';
 import { isSimulated } from '../simulated-node';

@@ -11,7 +11,7 @@ import {
   type Controller,
   type Service,
 } from '../../apiserver/controllers';
-import { LOAD_BALANCER_NETWORK } from '../../apiserver/test-cluster-surface';
+import { LOAD_BALANCER_NETWORK } from '../../apiserver/workbench-surface';
 import type { SimulationContext } from '../context';
 import { announceOnce, warning } from '../notices';
 

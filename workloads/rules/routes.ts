@@ -4,7 +4,7 @@ import {
   type ControlRequest,
   type ControlRoute,
   type Loopback,
-} from '../../apiserver/test-cluster-surface';
+} from '../../apiserver/workbench-surface';
 import {
   Client,
   CONFIG_MAPS,

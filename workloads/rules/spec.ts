@@ -9,7 +9,7 @@ import {
   oneOf,
   type ActionOptions,
   type OptionType,
-} from '../../apiserver/test-cluster-surface';
+} from '../../apiserver/workbench-surface';
 import { isJsonObject } from '../../apiserver/machinery/json';
 import { parseLabelSelector } from '../../apiserver/machinery/label-selector';
 import { labelErrors } from '../../apiserver/machinery/label-validation';

@@ -1,5 +1,5 @@
 /** The default StorageClass. */
-import { DEFAULT_STORAGE_CLASS } from '../../apiserver/test-cluster-surface';
+import { DEFAULT_STORAGE_CLASS } from '../../apiserver/workbench-surface';
 import {
   STORAGE_CLASSES,
   type Controller,

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { builtPath } from '../../../base/node/package-info';
 
-const TEST_CLUSTER = /dist\/(workloads|testing|cluster-test|apiserver\/control\/findings)\//;
+const WORKBENCH = /dist\/(workloads|testing|cluster-test|apiserver\/control\/findings)\//;
 
 const HOOK = `
   const [bundle, modules] = ${JSON.stringify(['bin/main.ts', 'bin/programs.ts'].map(builtPath))};
@@ -18,30 +18,27 @@ const HOOK = `
     require('node:fs').appendFileSync(__dirname + '/' + process.argv[2], loaded + '\\n');
   });`;
 
-t.test(
-  'a plain `up`, its replica and its API server load nothing of the test cluster',
-  async (t) => {
-    const folder = t.testdir({ 'hook.cjs': HOOK });
-    const env = { ...process.env, NODE_OPTIONS: `--require ${join(folder, 'hook.cjs')}` };
-    const keelson = (...words: string[]) =>
-      promisify(execFile)(process.execPath, [builtPath('bin/keelson.ts'), ...words], {
-        cwd: folder,
-        env,
-      });
-    try {
-      await keelson('up', '--detach', '--replicas=1', '--port=0');
-    } finally {
-      await keelson('down');
-    }
-    const ownCode = { up: 'start-cluster', replica: 'raft-node', apiserver: 'control/control' };
-    for (const [command, own] of Object.entries(ownCode)) {
-      const loaded = readFileSync(join(folder, command), 'utf8').split('\n');
-      t.match(loaded.join(), `/${own}.js`, `${command} has listed its modules`);
-      t.same(
-        loaded.filter((path) => TEST_CLUSTER.test(path)),
-        [],
-        command,
-      );
-    }
-  },
-);
+t.test('a plain `up`, its replica and its API server load nothing of the workbench', async (t) => {
+  const folder = t.testdir({ 'hook.cjs': HOOK });
+  const env = { ...process.env, NODE_OPTIONS: `--require ${join(folder, 'hook.cjs')}` };
+  const keelson = (...words: string[]) =>
+    promisify(execFile)(process.execPath, [builtPath('bin/keelson.ts'), ...words], {
+      cwd: folder,
+      env,
+    });
+  try {
+    await keelson('up', '--detach', '--replicas=1', '--port=0');
+  } finally {
+    await keelson('down');
+  }
+  const ownCode = { up: 'start-cluster', replica: 'raft-node', apiserver: 'control/control' };
+  for (const [command, own] of Object.entries(ownCode)) {
+    const loaded = readFileSync(join(folder, command), 'utf8').split('\n');
+    t.match(loaded.join(), `/${own}.js`, `${command} has listed its modules`);
+    t.same(
+      loaded.filter((path) => WORKBENCH.test(path)),
+      [],
+      command,
+    );
+  }
+});

@@ -16,7 +16,7 @@ import { EtcdCaller } from '../../../store/test-support/etcd-member';
 import type { NamedMember } from '../../../setup/settings/options';
 import { startReplica, type RunningReplica, type StartReplicaOptions } from '../start-replica';
 
-/** The ID of every test cluster. */
+/** The cluster ID that these members share. */
 export const CLUSTER_ID = '0123456789abcdef';
 
 /** Paths of PEM files. */

@@ -1,5 +1,5 @@
 /** Compares a run with the clean runs. */
-import type { Finding } from '../../../apiserver/test-cluster-surface';
+import type { Finding } from '../../../apiserver/workbench-surface';
 import type { Baseline } from './baseline';
 import { describeFields } from './describe-fields';
 import { formatPath, isIgnored, pairObjects, type IgnoredFields, type Tolerance } from './fields';

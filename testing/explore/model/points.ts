@@ -2,7 +2,7 @@
  * Names the operator's writes by verb, object, changed fields and occurrence. Unlike a request's
  * number, such a name means the same write in a run whose requests come in another order.
  */
-import { changesField, type LoggedRequest } from '../../../apiserver/test-cluster-surface';
+import { changesField, type LoggedRequest } from '../../../apiserver/workbench-surface';
 import { groupResourceName } from '../../../apiserver/machinery/object';
 import { Aliases } from './aliases';
 import type { Baseline } from './baseline';

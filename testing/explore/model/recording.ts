@@ -1,5 +1,5 @@
 /** What happened in one run of a scenario. */
-import type { Finding, LoggedRequest } from '../../../apiserver/test-cluster-surface';
+import type { Finding, LoggedRequest } from '../../../apiserver/workbench-surface';
 import type { KubernetesObject } from '../../../apiserver/machinery/object';
 
 /** One write to the store. Objects are in their stored version. */

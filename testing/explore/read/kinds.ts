@@ -7,7 +7,7 @@ import {
   loadBuiltinTypes,
   type BuiltinTypes,
   type StructuralSchema,
-} from '../../../apiserver/test-cluster-surface';
+} from '../../../apiserver/workbench-surface';
 import { readApiFile } from '../../../base/node';
 
 /** One version of a kind. */

@@ -6,7 +6,7 @@
  * While it is hiding, the operator is down or one of its watches is silent. The other disturbances
  * go straight to `over`.
  */
-import type { FaultSpec, FaultStatus, RequestMatch } from '../../../apiserver/test-cluster-surface';
+import type { FaultSpec, FaultStatus, RequestMatch } from '../../../apiserver/workbench-surface';
 import { groupResourceName } from '../../../apiserver/machinery/object';
 import type { Disturbance, PointDisturbance } from '../model/plans';
 import { countWrites } from '../model/points';

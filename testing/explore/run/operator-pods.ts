@@ -1,6 +1,6 @@
 /** The local processes of one server with `images`. None runs until it is released. */
 import type { Duplex } from 'node:stream';
-import type { ProcessControl, ProcessFilter } from '../../../apiserver/test-cluster-surface';
+import type { ProcessControl, ProcessFilter } from '../../../apiserver/workbench-surface';
 import { fromUtf8 } from '../../../base/encoding/bytes';
 import type { MemoryServer, MemoryServerOptions } from '../../memory/start-memory-server';
 import type { PodSandbox } from '../../../workloads/pod-runtime';

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { isPodTerminal, type Pod } from '../../../apiserver/controllers';
 import { objectsAt, textAt } from '../../../apiserver/machinery/fields';
-import type { ProcessInfo } from '../../../apiserver/test-cluster-surface';
+import type { ProcessInfo } from '../../../apiserver/workbench-surface';
 import type { Clock } from '../../../base/ports/clock';
 import { isOperatorImage } from '../model/operator-objects';
 import type { Scenario } from '../model/scenario';

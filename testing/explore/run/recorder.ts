@@ -5,7 +5,7 @@ import type {
   LoggedRequest,
   RequestPage,
   WatchStatus,
-} from '../../../apiserver/test-cluster-surface';
+} from '../../../apiserver/workbench-surface';
 import { objectAt, objectsAt } from '../../../apiserver/machinery/fields';
 import { parseJson, stringifyJson } from '../../../apiserver/machinery/json';
 import { groupResourceName, type KubernetesObject } from '../../../apiserver/machinery/object';

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ControlParts } from '../../../apiserver/test-cluster-surface';
+import type { ControlParts } from '../../../apiserver/workbench-surface';
 import type { ApiHandler } from '../../../apiserver/machinery/api-handler';
 import type { Json } from '../../../apiserver/machinery/object';
 import { utf8 } from '../../../base/encoding/bytes';

@@ -1,4 +1,4 @@
-/** Puts each replica of a test cluster on a `VolatileDisk`. */
+/** Puts each replica of a cluster on a `VolatileDisk`. */
 import { join } from 'node:path';
 import type { Random } from '../../../base/ports/random';
 import { Layers, type Lift } from '../layers';

@@ -1,6 +1,6 @@
 /** The standard streams of a container's first process, and the clients that attach to them. */
 import type { Readable, Writable } from 'node:stream';
-import type { ClientStreams, TerminalSize } from '../../../apiserver/test-cluster-surface';
+import type { ClientStreams, TerminalSize } from '../../../apiserver/workbench-surface';
 import { Condition } from '../../../base/async/condition';
 
 /** This process's ends of the streams. */

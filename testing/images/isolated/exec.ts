@@ -5,7 +5,7 @@ import { closeSync, openSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { spawn } from '../../../base/node/process/child-process';
-import type { ClientStreams, TerminalSize } from '../../../apiserver/test-cluster-surface';
+import type { ClientStreams, TerminalSize } from '../../../apiserver/workbench-surface';
 import { onAbort } from '../../../base/async/abortable';
 import { withoutInherited } from '../../../base/node/process/inherited-descriptors';
 import { MissingProgramError, type ExecSupervisor } from '../../../workloads';

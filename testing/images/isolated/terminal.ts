@@ -1,6 +1,6 @@
 /** Terminals for containers. `script` of util-linux opens one, and relays it to its own streams. */
 import { lstatSync } from 'node:fs';
-import type { TerminalSize } from '../../../apiserver/test-cluster-surface';
+import type { TerminalSize } from '../../../apiserver/workbench-surface';
 import { quoteVerbatim } from '../../../base/encoding/shell';
 import { findProgram } from '../../../base/node/process/find-program';
 import { runWords, type Bubblewrap } from './pod-namespaces';

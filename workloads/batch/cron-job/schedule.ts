@@ -3,7 +3,7 @@
  * lists of numbers, so that its own extensions of the syntax never apply. It does the calendar.
  */
 import { Cron } from '../../../base/bundled/croner';
-import { parseDuration } from '../../../apiserver/test-cluster-surface';
+import { parseDuration } from '../../../apiserver/workbench-surface';
 import type { CronJobSpec } from '../../../apiserver/controllers';
 import { parseSchedule, type CronField } from '../../../apiserver/machinery/cron-schedule';
 import { formatTime } from '../../../apiserver/machinery/time';

@@ -12,7 +12,7 @@ import type {
   ProcessControl,
   ProcessFilter,
   ProcessInfo,
-} from '../../../apiserver/test-cluster-surface';
+} from '../../../apiserver/workbench-surface';
 import type { SimulationContext } from '../../context';
 import type { PodRuntime } from '../../pod-runtime';
 import type { ProcessLog } from '../log-text';

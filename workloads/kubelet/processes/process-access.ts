@@ -1,6 +1,6 @@
 /** Leads `exec`, `attach` and `portforward` to a Pod's processes, or says why it has none. */
 import type { Pod } from '../../../apiserver/controllers';
-import type { PodAccess } from '../../../apiserver/test-cluster-surface';
+import type { PodAccess } from '../../../apiserver/workbench-surface';
 import { notImplemented } from '../../../apiserver/machinery/status';
 import type { PodRuntime } from '../../pod-runtime';
 import { containerStatusOf } from '../simulated-container';

@@ -1,6 +1,6 @@
 /**
- * What simulated workloads, images, `kind` and `explore` may use of the API server, besides
- * `machinery/`, `features/` and the framework of `controllers/`.
+ * What the workbench (simulated workloads, images, `kind`, `explore`) may use of the API server,
+ * besides `machinery/`, `features/` and the framework of `controllers/`.
  */
 export { DEFAULT_STORAGE_CLASS } from './admission';
 export { parseDuration } from './cel';
