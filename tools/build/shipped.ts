@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, normalize } from 'node:path';
+import { findImports } from './imports';
 import { filesBelow } from './sources';
 
 /** Files that no module names in a `require` or `builtPath` with a literal. */
@@ -13,9 +14,7 @@ const OTHER_FILES = [
   ...['index.html', 'app.js', 'app.css', 'licenses.txt'].map((name) => `dist/ui/${name}`),
 ];
 
-const REQUIRED = /\brequire\(\s*["'](\.[^"']*)/g;
 const LOADED_BY_PATH = /\bbuiltPath\)?\(\s*["']([^"']+)/g;
-const IMPORTED = /\b(?:from |import[ (])["'](\.[^"']*)/g;
 
 interface Manifest {
   readonly bin: Record<string, string>;
@@ -51,15 +50,11 @@ function shippedFiles(): ReadonlySet<string> {
 }
 
 function filesNeededBy(file: string): readonly string[] {
-  const [extension] = /\.(?:js|d\.ts)$/.exec(file) ?? [];
-  if (extension === undefined) return [];
+  if (!/\.(js|d\.ts)$/.test(file)) return [];
   // A bundle may continue a string on the next line.
   const text = readFileSync(file, 'latin1').replaceAll('\\\n', '');
-  const find = (pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, at = '']) => at);
-  const modules = find(extension === '.js' ? REQUIRED : IMPORTED).flatMap((specifier) => {
-    const path = join(dirname(file), specifier);
-    return [`${path}${extension}`, join(path, `index${extension}`)].find(existsSync) ?? [];
-  });
-  const byPath = find(LOADED_BY_PATH).map((source) => join('dist', source.replace(/\.ts$/, '.js')));
-  return [...modules, ...byPath];
+  const byPath = [...text.matchAll(LOADED_BY_PATH)].map(([, source = '']) =>
+    join('dist', source.replace(/\.ts$/, '.js')),
+  );
+  return [...findImports(file, text), ...byPath];
 }

@@ -39,16 +39,19 @@ t.test('a step is due until it passes, and again after a change that affects it'
   t.end();
 });
 
-t.test('a late fix repeats the steps of its areas, and the full run', (t) => {
+t.test('a late fix repeats the steps that it affects, and the full run', (t) => {
+  const steps = releaseSteps('0.6.0');
   const due = (...changed: string[]) =>
-    releaseSteps('0.6.0')
+    steps
       .filter((step) => step.isAffectedBy(changed))
       .map(({ name }) => name)
       .join(' ');
   t.equal(due(), '');
-  t.equal(due('CHANGELOG.md'), 'mutants install full');
+  t.equal(due('docs/performance.md'), 'mutants install full');
   t.equal(due('raft/core/paper.test.ts'), 'mutants full');
-  t.equal(due('store/watch/hub.ts'), 'mutants simulator faults bench-work bench-builds full');
+  const ofProduct = 'faults install bench-work bench-builds full';
+  t.equal(due('store/watch/range-tree.ts'), `mutants simulator ${ofProduct}`);
+  t.equal(due('cli/main.ts'), `mutants ${ofProduct}`);
   t.end();
 });
 

@@ -1,5 +1,5 @@
 /** The checks of a release, and which changes make each of them due again. */
-import { areasNeededBy, homeOf, type Area } from '../test/areas';
+import { readEffects } from '../test/affected';
 
 /** One command of the checklist. */
 export interface Step {
@@ -12,14 +12,6 @@ export interface Step {
 
 const anyChange = (changed: readonly string[]): boolean => changed.length > 0;
 
-/** A change of a test repeats the test steps of its area, but no benchmark. */
-function changeOf(areas: readonly Area[], { withTests }: { readonly withTests: boolean }) {
-  return (changed: readonly string[]): boolean =>
-    [...areasNeededBy(changed), ...(withTests ? changed.map(homeOf) : [])].some((area) =>
-      areas.includes(area),
-    );
-}
-
 /** The steps in their order. The benchmarks compare with `lastRelease`. */
 export function releaseSteps(lastRelease: string): readonly Step[] {
   const step = (name: string, command: string, isAffectedBy: Step['isAffectedBy']): Step => ({
@@ -27,26 +19,26 @@ export function releaseSteps(lastRelease: string): readonly Step[] {
     command: () => command,
     isAffectedBy,
   });
-  const storeCode = changeOf(['raft', 'store'], { withTests: false });
-  const serverCode = changeOf(['raft', 'store', 'apiserver'], { withTests: false });
-  const installs = ['install', 'runners'].map((name) => `cluster-test/end-to-end/package/${name}`);
-  const atFullSize = (files: readonly string[]): string =>
-    `npm run test:long -- ${files.map((file) => `${file}.long.test.ts`).join(' ')}`;
+  const affectedBy = readEffects();
+  const changeOf =
+    (...programs: readonly string[]): Step['isAffectedBy'] =>
+    (changed) =>
+      affectedBy(changed).some((file) => programs.includes(file));
+  const productCode = changeOf('bin/keelson.ts');
+  const installs = ['install', 'runners'].map(
+    (name) => `cluster-test/end-to-end/package/${name}.long.test.ts`,
+  );
   return [
     {
       name: 'mutants',
       command: (passedAt) => `npm run mutants${passedAt ? ` -- --since ${passedAt}` : ''}`,
       isAffectedBy: anyChange,
     },
-    step('simulator', 'npm run sim -- --minutes=2', storeCode),
-    step('faults', 'npm run cluster-test -- --minutes=3', serverCode),
-    step(
-      'install',
-      atFullSize(installs),
-      changeOf(['docs', 'library', 'testing'], { withTests: true }),
-    ),
-    step('bench-work', `npm run bench -- work --beside ${lastRelease}`, serverCode),
-    step('bench-builds', `npm run bench -- builds --beside ${lastRelease}`, serverCode),
+    step('simulator', 'npm run sim -- --minutes=2', changeOf('cluster-test/simulator/main.ts')),
+    step('faults', 'npm run cluster-test -- --minutes=3', productCode),
+    step('install', `npm run test:long -- ${installs.join(' ')}`, changeOf(...installs)),
+    step('bench-work', `npm run bench -- work --beside ${lastRelease}`, productCode),
+    step('bench-builds', `npm run bench -- builds --beside ${lastRelease}`, productCode),
     // Last, because it takes longest and any fix makes it due again.
     step('full', '.ci/run full', anyChange),
   ];

@@ -58,7 +58,7 @@ export function parseCommandLine(): { readonly paths: readonly string[]; readonl
   const command = new Command('npm test --')
     .argument('[path...]', 'test files or folders (default: the quick tests)')
     .option('--area <names>', `run areas, with their long files: ${AREAS.join(', ')}`, areaList)
-    .option('--changed', 'run the areas that the changes since main need')
+    .option('--changed', 'run the tests that the changes since main affect')
     .addOption(
       new Option('--since <commit>', 'like --changed, for the changes since a commit').implies({
         changed: true,

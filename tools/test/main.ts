@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { listSources } from '../build/sources';
-import { areasNeededBy } from './areas';
+import { readEffects } from './affected';
 import { changedFiles, nextChange } from './changes';
 import { runStrictly } from './ci/strict';
 import { takeChildCpuSeconds } from './cpu-time';
@@ -33,16 +33,14 @@ const gate = flags.gate && selectForGate(listTests(), committed);
 
 function selectFiles(tests: readonly string[]): readonly string[] {
   const changed = flags.changed ? changedFiles(flags.since) : undefined;
-  if (changed !== undefined) {
-    const areas = areasNeededBy(changed).join(', ') || 'none';
-    console.error(`Changed files: ${changed.length}. Areas that they need: ${areas}.`);
-  }
+  const affected = changed && readEffects()(changed);
   const size = isLong ? 'long' : flags.ci ? 'ci' : 'quick';
   // npm runs scripts in the project root, and says in INIT_CWD where the command was typed.
   const given = paths.map((path) => resolve(process.env['INIT_CWD'] ?? '.', path));
   const files =
     gate?.files ??
-    selectTests(tests, { size, paths: given, areas: flags.area, changed }, committed);
+    selectTests(tests, { size, paths: given, areas: flags.area, affected }, committed);
+  if (changed) console.error(`Changed files: ${changed.length}. Test files: ${files.length}.`);
   for (const file of changed?.filter((each) => tests.includes(each) && !files.includes(each)) ??
     []) {
     console.error(`${file} has changed, but runs only with --long.`);

@@ -1,9 +1,9 @@
 /** Builds what the selected tests need. Most load only modules, which take a moment to build. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { findImports } from '../build/imports';
 
-const REQUIRED = /\brequire\(["'](\.[^"']*)/g;
 /** Code that can reach a bundle or the bootstrap image: by a path, or as one of their modules. */
 const REACHES_PACKAGE =
   /\.(builtPath|packageRoot)\)\(|\/(open-(in-memory|durable)|member\/worker|bootstrap-image)["']\)/;
@@ -15,12 +15,8 @@ export function needsBundles(tests: readonly string[]): boolean {
   for (const path of modules) {
     const code = readFileSync(path, 'latin1');
     if (REACHES_PACKAGE.test(code)) return true;
-    for (const [, specifier = ''] of code.matchAll(REQUIRED)) {
-      const base = join(dirname(path), specifier);
-      const file = `${base}.js`;
-      const found = modules.has(file) ? file : [file, join(base, 'index.js')].find(existsSync);
-      if (found !== undefined) modules.add(found);
-    }
+    const exists = (file: string): boolean => modules.has(file) || existsSync(file);
+    for (const file of findImports(path, code, exists)) modules.add(file);
   }
   return false;
 }

@@ -1,13 +1,14 @@
 /** Paths, areas, changes and shards select the right files, and each gets the build that it needs. */
 import { execFileSync } from 'node:child_process';
-import { renameSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import t from 'tap';
 import { listSources } from '../build/sources';
-import { AREAS } from './areas';
+import { HIDDEN_USES, readEffects } from './affected';
+import { AREA_STARTS, AREAS } from './areas';
 import { changedFiles } from './changes';
 import { needsBundles } from './needed-build';
 import { runQueue } from './queue';
-import { selectTests, shardOf, type Selection } from './select';
+import { ALWAYS, isAmong, selectTests, shardOf, type Selection } from './select';
 import { committedTimings } from './timings';
 
 const tests = listSources().filter((file) => file.endsWith('.test.ts'));
@@ -39,23 +40,43 @@ t.test("the areas divide CI's files among them", (t) => {
   t.end();
 });
 
-t.test("a change selects its areas, its tests and the repository's rules", (t) => {
-  const files = [
-    'docs/a.test.ts',
-    'raft/b.long.test.ts',
-    'store/c.test.ts',
-    'tools/tidy/d.test.ts',
-  ];
+t.test('each listed path has a file', (t) => {
+  const paths = [...AREA_STARTS.map(([start]) => start), ...Object.entries(HIDDEN_USES).flat(2)];
+  const exists = (path: string) => existsSync(path) || tests.some((file) => file.startsWith(path));
+  t.strictSame(
+    paths.filter((path) => !exists(path)),
+    [],
+  );
+  t.end();
+});
+
+t.test("a change selects the tests that use it, and the repository's rules", (t) => {
+  const affectedBy = readEffects();
   const select = (...changed: string[]) =>
-    selectTests(files, { size: 'quick', paths: [], changed }, new Map())
-      .map((file) => /(\w)\./.exec(file)?.[1])
-      .join('');
-  t.equal(select(), '');
-  t.equal(select('raft/embedded/node.ts'), 'bd');
-  t.equal(select('raft/wal/wal.ts'), 'bcd');
-  t.equal(select('store/c.test.ts', 'raft/deleted.test.ts'), 'cd');
-  t.equal(select('README.md'), 'ad');
-  t.equal(select('package.json'), 'abcd');
+    selectTests(tests, { size: 'long', paths: [], affected: affectedBy(changed) }, new Map());
+  const rules = tests.filter((file) => isAmong(file, ALWAYS));
+  const paper = 'raft/core/paper.test.ts';
+  t.strictSame(select(), []);
+  t.strictSame(select(paper, 'raft/deleted.test.ts'), [...rules, paper].sort());
+  t.strictSame(select('package.json'), tests);
+  for (const [changed, test] of Object.entries({
+    'raft/wal/wal.ts': 'store/replica/cluster',
+    'cli/commands/kv/kv-list.ts': 'cluster-test/end-to-end/commands/up',
+    'testing/worker/main.ts': 'testing/clock',
+    'cluster-test/storage/worker.ts': 'cluster-test/storage/storage',
+    'testing/index.ts': 'testing/test-runners.long',
+    'store/replica/maintenance/state-hash.proto': 'store/replica/cluster',
+    'tools/generate-api/kubernetes-types.txt': 'apiserver/reads',
+    'cluster-test/end-to-end/limits/mounts/command-cases.ts':
+      'cluster-test/end-to-end/limits/mounts/mounts',
+    'chart/values.yaml': 'cli/commands/etcd/chart.long',
+    'docs/fault-tests.md': 'testing/campaign/campaign',
+    'docs/store/recovery.md': 'cli/documented-commands',
+  })) {
+    const selected = select(changed);
+    t.ok(selected.includes(`${test}.test.ts`), `${changed} selects ${test}`);
+    t.notOk(selected.includes(paper), `${changed} does not select ${paper}`);
+  }
   t.end();
 });
 

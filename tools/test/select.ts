@@ -1,6 +1,6 @@
 /** Which test files a command line selects. */
 import { relative } from 'node:path';
-import { areasNeededBy, homeOf, type Area } from './areas';
+import { areaOf, type Area } from './areas';
 import { NOT_IN_CI } from './ci/exceptions';
 import { PROMISED_TESTS } from './promises';
 import { slowestFirst, type Timing, type Timings } from './timings';
@@ -37,14 +37,14 @@ export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-/** What a command line asks for. The files of `paths`, `areas` and `changed` add up. */
+/** What a command line asks for. The files of `paths`, `areas` and `affected` add up. */
 export interface Selection {
   /** `ci` adds CI's long files to a folder, and `long` adds all long files to any selection. */
   readonly size: 'quick' | 'ci' | 'long';
   readonly paths: readonly string[];
   readonly areas?: readonly Area[] | undefined;
-  /** The files of a diff. */
-  readonly changed?: readonly string[] | undefined;
+  /** The files that a diff affects. */
+  readonly affected?: readonly string[] | undefined;
 }
 
 /** Part `index` of `count`, counted from 1. */
@@ -99,20 +99,19 @@ export function quickTests(
 /** The selected ones of `tests`, in their order. An empty selection means all of its size. */
 export function selectTests(
   tests: readonly string[],
-  { size, paths, areas, changed }: Selection,
+  { size, paths, areas, affected }: Selection,
   timings: Timings,
 ): readonly string[] {
   const isInCi = (file: string): boolean => !isAmong(file, Object.keys(NOT_IN_CI));
   const inArea = size === 'long' ? tests : tests.filter(isInCi);
   const inFolder = size === 'quick' ? tests.filter((file) => !isLongFile(file)) : inArea;
-  if (paths.length === 0 && areas === undefined && changed === undefined) {
+  if (paths.length === 0 && areas === undefined && affected === undefined) {
     return size === 'quick' ? quickTests(tests, timings) : inArea;
   }
-  const wanted = [...(areas ?? []), ...areasNeededBy(changed ?? [])];
   const selected = new Set([
     ...paths.flatMap((path) => testsAt(relative('.', path), tests, inFolder)),
-    ...inArea.filter((file) => wanted.includes(homeOf(file)) || changed?.includes(file)),
-    ...inArea.filter((file) => changed?.length && isAmong(file, ALWAYS)),
+    ...inArea.filter((file) => areas?.includes(areaOf(file)) || affected?.includes(file)),
+    ...inArea.filter((file) => affected?.length && isAmong(file, ALWAYS)),
   ]);
   return tests.filter((file) => selected.has(file));
 }

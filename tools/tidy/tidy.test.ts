@@ -2,12 +2,11 @@
  * The project rules that types and lint cannot check: layers, restricted imports, cycles and
  * wording. A failure names the file, the line and what to do instead.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import * as ts from 'typescript';
 import { packageRoot } from '../../base/node/package-info';
-import { areasNeededBy, homeOf, ROWS } from '../test/areas';
 import { fileCycles, folderCycles } from './cycles';
 import {
   DOORS,
@@ -85,28 +84,6 @@ t.test('restricted modules are imported only by their designated files', (t) => 
     }
   }
   none(t, complaints, 'doors');
-  t.end();
-});
-
-t.test('a change of a file selects each area whose product code imports it', (t) => {
-  const importers = sources.filter(
-    ({ path, isTest }) => !isTest && !/^(bench|cluster-test|tools)\//.test(path),
-  );
-  const complaints = importers.flatMap(({ path, imports }) =>
-    imports
-      .filter(({ target }) => target && !areasNeededBy([target]).includes(homeOf(path)))
-      .map(({ target, line }) => `${path}:${line}: add '${homeOf(path)}' to the row of ${target}`),
-  );
-  none(t, complaints, 'tools/test/areas.ts follows the imports');
-  const unused = ROWS.filter(
-    ([prefix]) =>
-      !existsSync(join(root, prefix)) && !sources.some(({ path }) => path.startsWith(prefix)),
-  );
-  none(
-    t,
-    unused.map(([prefix]) => prefix),
-    'each row has a file',
-  );
   t.end();
 });
 

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import t from 'tap';
 import { listSources } from '../../build/sources';
+import { readEffects } from '../affected';
 import { isAmong, selectTests } from '../select';
 import { committedTimings } from '../timings';
 import { costOf, LIMIT_SECONDS, OTHER_SECONDS, TARGET_SECONDS, TURNS_MAX } from './budget';
@@ -12,7 +13,8 @@ import { filesOf, partsOf, planGate } from './plan';
 import { formatPlan, selectForGate } from './selection';
 
 const tests = listSources().filter((file) => file.endsWith('.test.ts'));
-const EVERYTHING = ['package.json'];
+const EVERYTHING = tests;
+const EXPLORE = ['testing/explore/e.test.ts'];
 
 /** Each file costs 10 s, and the first is quick. */
 const SMALL = new Map([
@@ -25,8 +27,8 @@ const SMALL = new Map([
   ].map((file) => [file, { seconds: 10, cpuSeconds: 20 }] as const),
 ]);
 
-function planSmall(budgetSeconds: number, number: number, changed: string[], more: string[] = []) {
-  return planGate([...SMALL.keys(), ...more], SMALL, { number, changed }, budgetSeconds);
+function planSmall(budgetSeconds: number, number: number, affected: string[], more: string[] = []) {
+  return planGate([...SMALL.keys(), ...more], SMALL, { number, affected }, budgetSeconds);
 }
 
 const chosen = (...args: Parameters<typeof planSmall>) =>
@@ -39,7 +41,7 @@ t.test('by the recorded times, every commit fits the limit and every file has it
   const inCi = selectTests(tests, { size: 'ci', paths: [] }, timings);
   const budgetSeconds = TARGET_SECONDS - OTHER_SECONDS;
   const plans = Array.from({ length: TURNS_MAX }, (_, number) =>
-    planGate(inCi, timings, { number, changed: EVERYTHING }, budgetSeconds),
+    planGate(inCi, timings, { number, affected: EVERYTHING }, budgetSeconds),
   );
   const advice = 'record the times of new files, or make the files that always run cheaper';
   const seconds = Math.max(...plans.map((plan) => plan.seconds)) + OTHER_SECONDS;
@@ -78,16 +80,17 @@ t.test('files have their places, and every listed path has a test', (t) => {
 });
 
 t.test('a group is due after a change of its files, or of what they depend on', (t) => {
+  const affectedBy = readEffects();
   const due = (...changed: string[]) =>
-    dueGroups(changed)
+    dueGroups(affectedBy(changed))
       .map(({ name }) => name)
       .join();
   t.equal(due(), '');
   t.equal(due('bench/main.ts', 'raft/wal/wal.test.ts'), '');
-  t.equal(due('raft/wal/wal.ts'), 'upgrades,rare paths and chores');
-  t.equal(due('ui/model/model.ts'), 'explore');
+  t.equal(due('raft/wal/wal.ts'), 'upgrades,explore,rare paths and chores');
+  t.equal(due('cluster-test/storage/runner.ts'), 'rare paths and chores');
   t.equal(due('testing/explore/search.long.test.ts'), 'explore');
-  t.equal(due(...EVERYTHING), 'upgrades,explore,rare paths and chores');
+  t.equal(due('package.json'), 'upgrades,explore,rare paths and chores');
   t.end();
 });
 
@@ -117,7 +120,7 @@ t.test('due groups and the rotation take turns, and what is left is filled', (t)
   t.equal(chosen(49.9, 0, EVERYTHING), 'a o1 r1');
   t.equal(chosen(50, 0, EVERYTHING), 'a o1 e r1', 'a due group comes before the rotation');
   t.equal(chosen(40, 0, []), 'a r1 r3', 'the rotation gets the time of the groups');
-  t.equal(chosen(40, 0, ['ui/a.ts']), 'a e r1', 'a due group gets the time of the other');
+  t.equal(chosen(40, 0, EXPLORE), 'a e r1', 'a due group gets the time of the other');
   t.equal(chosen(90, 0, EVERYTHING), 'a o1 o2 e r1 r2 r3 r4');
   t.equal(chosen(900, 0, []), 'a r1 r2 r3 r4');
   t.equal(planSmall(49.9, 0, EVERYTHING).seconds, 40);
@@ -134,7 +137,7 @@ t.test('a file without a recorded time runs, and counts', (t) => {
 
 t.test('the report names each file that is left out, and why', (t) => {
   t.strictSame(
-    formatPlan(planSmall(40, 0, ['ui/a.ts']))
+    formatPlan(planSmall(40, 0, EXPLORE))
       .split('\n')
       .slice(0, -1),
     [
@@ -154,7 +157,7 @@ t.test('the report names each file that is left out, and why', (t) => {
 });
 
 t.test('git gives the number and the recent changes, and without it everything runs', (t) => {
-  const folder = t.testdir();
+  const folder = t.testdir({ 'tsconfig.json': '{ "include": [] }' });
   t.chdir(folder);
   const git = (line: string) =>
     execFileSync('git', `-c user.name=a -c user.email=a@example.com ${line}`.split(' '));
@@ -164,9 +167,9 @@ t.test('git gives the number and the recent changes, and without it everything r
     for (const line of ['add .', 'commit -qm change']) git(line);
     return git('rev-parse HEAD').toString().trim();
   });
-  t.strictSame(readCommit(first, 1), { number: 3, changed: ['c'] });
-  t.strictSame(readCommit(first, 2)?.changed, ['b', 'c']);
-  t.strictSame(readCommit(first)?.changed, ['b', 'c']);
+  t.strictSame(readCommit(first, 1), { number: 3, affected: ['c'] });
+  t.strictSame(readCommit(first, 2)?.affected, ['b', 'c']);
+  t.strictSame(readCommit(first)?.affected, ['b', 'c']);
   t.strictSame(changedSince(first), ['b', 'c']);
   t.strictSame(changedSince(last), []);
   t.equal(changedSince('0123abcd'), undefined);

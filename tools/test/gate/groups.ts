@@ -1,12 +1,11 @@
 /** When the gate runs a test file that `npm test` leaves out. */
-import { areasNeededBy, homeOf, type Area } from '../areas';
+import { areaOf } from '../areas';
 import { isAmong } from '../select';
 
-/** Files that run only after a recent change of one of them, or of code that `areas` depend on. */
+/** Files that run only after a recent change of one of them, or of what they use. */
 export interface Group {
   readonly name: string;
   readonly paths: readonly string[];
-  readonly areas: readonly Area[];
 }
 
 /** The groups of the gate. */
@@ -14,12 +13,10 @@ export const GROUPS: readonly Group[] = [
   {
     name: 'upgrades',
     paths: ['cluster-test/upgrade/', 'cluster-test/end-to-end/raft-library/upgrade'],
-    areas: ['raft', 'store', 'etcd', 'library', 'commands', 'docs'],
   },
   {
     name: 'explore',
     paths: ['testing/explore/', 'cluster-test/end-to-end/control-plane/explore'],
-    areas: ['testing'],
   },
   {
     name: 'rare paths and chores',
@@ -28,7 +25,6 @@ export const GROUPS: readonly Group[] = [
       'cluster-test/fault-injection/run/chores',
       'cluster-test/end-to-end/failover/catch-up',
     ],
-    areas: ['store'],
   },
 ];
 
@@ -53,14 +49,11 @@ export const IN_EVERY_RUN: readonly string[] = [
 export function placeOf(file: string): 'always' | Group | 'rotation' {
   if (isAmong(file, IN_EVERY_RUN)) return 'always';
   const group = GROUPS.find(({ paths }) => isAmong(file, paths));
-  return group ?? (['raft', 'store'].includes(homeOf(file)) ? 'always' : 'rotation');
+  return group ?? (['raft', 'store'].includes(areaOf(file)) ? 'always' : 'rotation');
 }
 
-/** The groups that changes of these files make due. */
-export function dueGroups(changed: readonly string[]): Group[] {
-  const needed = areasNeededBy(changed);
-  return GROUPS.filter(
-    ({ paths, areas }) =>
-      areas.some((area) => needed.includes(area)) || changed.some((file) => isAmong(file, paths)),
-  );
+/** The groups that have a test among the `affected` files. */
+export function dueGroups(affected: readonly string[]): Group[] {
+  const tests = affected.filter((file) => file.endsWith('.test.ts'));
+  return GROUPS.filter(({ paths }) => tests.some((file) => isAmong(file, paths)));
 }

@@ -1,4 +1,5 @@
 /** What the gate reads from git. Each result is undefined without the history. */
+import { readEffects } from '../affected';
 import { changedFiles, git } from '../changes';
 import type { Commit } from './plan';
 
@@ -16,7 +17,7 @@ export function readCommit(ancestor: string, recentCommits = RECENT_COMMITS): Co
   if (!reaches(ancestor)) return undefined;
   const commits = git('rev-list', '--first-parent', 'HEAD')?.trim().split('\n') ?? [];
   const before = commits[recentCommits] ?? commits.at(-1);
-  return { number: commits.length, changed: changedFiles(before) };
+  return { number: commits.length, affected: readEffects()(changedFiles(before)) };
 }
 
 /** The files that differ from a release's commit, deleted ones included. */

@@ -16,8 +16,8 @@ import { dueGroups, GROUPS, placeOf } from './groups';
 export interface Commit {
   /** How many commits lead to it. */
   readonly number: number;
-  /** The files that it and the commits shortly before it have changed. */
-  readonly changed: readonly string[];
+  /** The files that its changes, and those of the commits shortly before it, affect. */
+  readonly affected: readonly string[];
 }
 
 /** The files of a group or of the rotation, by whether they run. */
@@ -83,7 +83,7 @@ export function planGate(
   const secondsFor = (side: readonly string[]): number =>
     (secondsLeft * totalOf(side, cost)) / totalOf([...inGroups, ...inRotation], cost);
 
-  const due = dueGroups(commit.changed);
+  const due = dueGroups(commit.affected);
   const dueFiles = due.flatMap(filesAt);
   const isDue = (file: string): boolean => dueFiles.includes(file);
   const grouped = turnOf(partsOf(inGroups, secondsFor(inGroups), cost), commit);
