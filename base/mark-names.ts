@@ -15,7 +15,6 @@ export const STORAGE_MARK_NAMES = [
   'unverified table merged',
   'damage found after the start',
   'merged table of an earlier run verified',
-  'snapshot became an iterator',
   'chunk checked for skipped tables',
   'batch copied in turns',
   'writes slowed for merges',

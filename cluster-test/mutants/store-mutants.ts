@@ -32,8 +32,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/engine/overlay/overlay-engine.ts',
-        old: `    await this.#drain();\n    if (await this.#writeToBase(`,
-        new: `    if (await this.#writeToBase(`,
+        old: `    await this.#drain();\n    if (!(await this.#writeToBase(`,
+        new: `    if (!(await this.#writeToBase(`,
       },
     ],
     killers: [test('store/engine/overlay/overlay')],

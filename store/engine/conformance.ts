@@ -53,15 +53,15 @@ export async function engineConformance<Engine extends KvEngine>(
 
   await withEngine('space is given back, and nothing else', async (t, engine) => {
     await put(engine, { a: '1', b: '2', c: '3' });
-    const snapshot = engine.snapshot();
+    const before = engine.iterate(FROM_START);
     const batch = engine.batch();
     batch.delete(utf8('b'));
     await batch.write();
     await engine.reclaim({ start: utf8('a'), end: utf8('c') });
     await engine.reclaim({ start: utf8('a') });
     t.same(await dump(engine), { a: '1', c: '3' });
-    t.same(asObject(await readAll(engine, FROM_START, { snapshot })), { a: '1', b: '2', c: '3' });
-    snapshot.close();
+    t.same(asObject(await before.next(10)), { a: '1', b: '2', c: '3' });
+    await before.close();
   });
 
   await withEngine('ranges: bounds, order, chunks', async (t, engine) => {
@@ -90,9 +90,8 @@ export async function engineConformance<Engine extends KvEngine>(
     );
   });
 
-  await withEngine('snapshots and iterators see one moment', async (t, engine) => {
+  await withEngine('lookups and iterators see one moment', async (t, engine) => {
     await put(engine, { a: '1', b: '2' });
-    const snapshot = engine.snapshot();
     const iterator = engine.iterate(FROM_START);
     const late = engine.getMany([utf8('a')]);
     const batch = engine.batch();
@@ -101,10 +100,8 @@ export async function engineConformance<Engine extends KvEngine>(
     batch.put(utf8('c'), utf8('3'));
     await batch.write();
     t.same((await late).map(text), ['1']);
-    t.same(asObject(await readAll(engine, FROM_START, { snapshot })), { a: '1', b: '2' });
     t.same(asObject(await iterator.next(10)), { a: '1', b: '2' });
     await iterator.close();
-    snapshot.close();
     t.same(await dump(engine), { a: 'new', c: '3' });
   });
 

@@ -116,7 +116,6 @@ t.test('reads on a closed engine fail with STORE_STOPPED', async (t) => {
   await t.rejects(engine.getMany([utf8('a')]), stopped);
   t.throws(() => engine.getSync(utf8('a')), stopped);
   t.throws(() => engine.iterate({ start: utf8('a') }), stopped);
-  t.throws(() => engine.snapshot(), stopped);
 });
 
 t.test('opening a corrupt LevelDB directory fails with a clear message', async (t) => {

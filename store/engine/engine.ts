@@ -4,8 +4,8 @@
  * `conformance.ts` is what every engine must pass.
  *
  * An engine guarantees that a batch is atomic; that a prefix of the written batches survives a
- * crash (S3, S4), so only the newest unsynced ones can be lost; that iterators and snapshots see a
- * fixed point in time; and that keys are ordered bytewise.
+ * crash (S3, S4), so only the newest unsynced ones can be lost; that an iterator sees a fixed
+ * point in time; and that keys are ordered bytewise.
  */
 import type { StoreError } from '../errors';
 import type { SpareSpace } from './free-space';
@@ -20,17 +20,6 @@ export interface EngineRange {
 export interface EngineEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-}
-
-/** A point-in-time view for scans. It pins memory and disk space until it is closed. */
-export interface EngineSnapshot {
-  close(): void;
-}
-
-/** Options of a scan. */
-export interface EngineReadOptions {
-  /** Read from this snapshot instead of the latest state. */
-  readonly snapshot?: EngineSnapshot | undefined;
 }
 
 /** Walks a range, in chunks because each call may cross into another thread. */
@@ -104,12 +93,11 @@ export interface KvEngine {
   getSync(key: Uint8Array): Uint8Array | undefined;
   /** Values in the order of the keys. */
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
-  /** Iterates over the state at the time of the call, or over the given snapshot. */
-  iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator;
+  /** Iterates over the state at the time of the call. That pins disk space until it is closed. */
+  iterate(range: EngineRange): EngineIterator;
   batch(): EngineBatch;
   /** Syncs the writes so far in the background, within 5 s unless the disk stalls (S6). */
   syncSoon?(): void;
-  snapshot(): EngineSnapshot;
   /**
    * Moves all writes so far from the engine's log into synced, immutable files. No write may be in
    * flight; `onRoom` is called when writes may resume while the flush finishes. One flush at a
@@ -117,7 +105,7 @@ export interface KvEngine {
    */
   flush(onRoom?: () => void): Promise<void>;
   /**
-   * Frees the space of deleted and overwritten data in a range, except what snapshots pin. Takes as
+   * Frees the space of deleted and overwritten data in a range, except what iterators pin. Takes as
    * long as rewriting the range. Other flushes may run between those of its pieces. Fails with
    * `STORE_NO_SPACE` in place of a piece that could fill the disk.
    */
@@ -156,13 +144,9 @@ export function writeAgain(engine: KvEngine, keys: readonly Uint8Array[]): Promi
 }
 
 /** Reads a whole range; for ranges known to be small. */
-export async function readAll(
-  engine: KvEngine,
-  range: EngineRange,
-  options: EngineReadOptions = {},
-): Promise<EngineEntry[]> {
+export async function readAll(engine: KvEngine, range: EngineRange): Promise<EngineEntry[]> {
   const entries: EngineEntry[] = [];
-  for await (const chunk of chunksOf(engine.iterate(range, options))) entries.push(...chunk);
+  for await (const chunk of chunksOf(engine.iterate(range))) entries.push(...chunk);
   return entries;
 }
 

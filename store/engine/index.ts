@@ -11,7 +11,6 @@ export {
   type EngineWriteOptions,
   type EngineIterator,
   type EngineRange,
-  type EngineSnapshot,
   type Flush,
   type KvEngine,
   type ReclaimOptions,
@@ -27,3 +26,5 @@ export { MemoryEngine, type EngineGate, type MemoryEngineOptions } from './memor
 export { MemoryEngineSet } from './memory-engine-set';
 export { OverlayEngine } from './overlay/overlay-engine';
 export { OverlayEngineSet } from './overlay/overlay-engine-set';
+export { iterateWith } from './overlay/merged-iterator';
+export type { Change } from './change-batch';

@@ -5,20 +5,17 @@
  */
 import { assert } from '../../base/assert';
 import { compareBytes, copyBytes } from '../../base/encoding/bytes';
-import { OrderedMap, type ReadonlyOrderedMap } from '../../base/collections/ordered-map';
+import { OrderedMap } from '../../base/collections/ordered-map';
 import type {
   EngineBatch,
   EngineEntry,
   EngineIterator,
   EngineRange,
-  EngineReadOptions,
-  EngineSnapshot,
   KvEngine,
   ReclaimOptions,
 } from './engine';
 
 type Pairs = OrderedMap<Uint8Array, Uint8Array>;
-type ReadonlyPairs = ReadonlyOrderedMap<Uint8Array, Uint8Array>;
 
 interface Change {
   readonly key: Uint8Array;
@@ -55,19 +52,7 @@ export interface MemoryEngineOptions {
   readonly turn?: () => Promise<void> | undefined;
 }
 
-class MemorySnapshot implements EngineSnapshot {
-  readonly pairs: ReadonlyPairs;
-
-  constructor(pairs: ReadonlyPairs) {
-    this.pairs = pairs;
-  }
-
-  close(): void {
-    // The garbage collector frees the pairs once they are unreferenced.
-  }
-}
-
-/** A sorted map with batches, snapshots and crashes. */
+/** A sorted map with batches and crashes. */
 export class MemoryEngine implements KvEngine {
   readonly location: string;
   /** Set by `flip`. `corrupt` is like damage to which a merge has given valid checksums. */
@@ -161,10 +146,9 @@ export class MemoryEngine implements KvEngine {
     return values;
   }
 
-  iterate(range: EngineRange, options: EngineReadOptions = {}): EngineIterator {
-    const pairs = this.#pairsOf(options);
+  iterate(range: EngineRange): EngineIterator {
     const { start: from, end: to } = range;
-    const entries = pairs.entries({ from, to });
+    const entries = this.#pairs.snapshot().entries({ from, to });
     let pairsRead = 0;
     return {
       next: async (count) => {
@@ -219,10 +203,6 @@ export class MemoryEngine implements KvEngine {
     };
   }
 
-  snapshot(): EngineSnapshot {
-    return new MemorySnapshot(this.#pairs.snapshot());
-  }
-
   async flush(onRoom: () => void = () => undefined): Promise<void> {
     await this.#wait('flush');
     this.#makeDurable();
@@ -270,12 +250,6 @@ export class MemoryEngine implements KvEngine {
   #makeDurable(): void {
     this.#durable = this.#pairs.fork();
     this.#unsynced = [];
-  }
-
-  #pairsOf({ snapshot }: EngineReadOptions): ReadonlyPairs {
-    if (snapshot === undefined) return this.#pairs.snapshot();
-    assert(snapshot instanceof MemorySnapshot, 'a snapshot is used on the engine it came from');
-    return snapshot.pairs;
   }
 }
 

@@ -10,6 +10,7 @@
  * apply responds from it, and a batch that fails to be written ends the process.
  */
 import { assert } from '../../base/assert';
+import { copyBytes } from '../../base/encoding/bytes';
 import {
   addHash128,
   emptyHash128,
@@ -41,13 +42,16 @@ export const SESSION_LIMITS = {
   outcomesMax: 131_072,
 } as const;
 
+/** A session's id, and its record before a change, if it had one. */
+export type ReplacedSession = readonly [sessionId: number, value: Uint8Array | undefined];
+
 /** The sessions of all clients. */
 export class SessionTable {
   /** The table's share of the state hash, as of the last {@link SessionTable.writeChanges}. */
   readonly hash: Hash128 = emptyHash128();
   readonly #sessions = new Map<number, SessionRecord>();
-  /** The hash and the size of each session's stored record. */
-  readonly #stored = new Map<number, { readonly hash: Hash128; bytes: number }>();
+  /** The hash, the size and the value of each session's stored record. */
+  readonly #stored = new Map<number, { hash: Hash128; bytes: number; value: Uint8Array }>();
   /** Sessions that differ from their records. */
   readonly #changed = new Set<number>();
   #outcomes = 0;
@@ -114,12 +118,21 @@ export class SessionTable {
     if (this.#outcomes > SESSION_LIMITS.outcomesMax) this.#boundOutcomes();
   }
 
-  /** Writes each changed session once, however many writes it had, and updates `stateHash`. */
-  writeChanges(writer: RecordWriter, sink: RecordSink, stateHash: Hash128): void {
+  /**
+   * Writes each changed session once, however many writes it had. Updates `stateHash`, and appends
+   * the earlier records to `replaced`.
+   */
+  writeChanges(
+    writer: RecordWriter,
+    sink: RecordSink,
+    stateHash: Hash128,
+    replaced: ReplacedSession[],
+  ): void {
     if (this.#changed.size === 0) return;
     subtractHash128(stateHash, this.hash);
     for (const sessionId of this.#changed) {
       const old = this.#stored.get(sessionId);
+      replaced.push([sessionId, old?.value]);
       if (old !== undefined) subtractHash128(this.hash, old.hash);
       this.#recordBytes -= old?.bytes ?? 0;
       const session = this.#sessions.get(sessionId);
@@ -134,12 +147,12 @@ export class SessionTable {
   }
 
   #addRecord(sessionId: number, engineKey: Uint8Array, engineValue: Uint8Array): void {
-    const stored = this.#stored.get(sessionId) ?? { hash: emptyHash128(), bytes: 0 };
-    hashRecord({ engineKey, engineValue }, stored.hash);
-    addHash128(this.hash, stored.hash);
-    stored.bytes = engineKey.length + engineValue.length;
-    this.#recordBytes += stored.bytes;
-    this.#stored.set(sessionId, stored);
+    const hash = this.#stored.get(sessionId)?.hash ?? emptyHash128();
+    hashRecord({ engineKey, engineValue }, hash);
+    addHash128(this.hash, hash);
+    const bytes = engineKey.length + engineValue.length;
+    this.#recordBytes += bytes;
+    this.#stored.set(sessionId, { hash, bytes, value: copyBytes(engineValue) });
   }
 
   #raiseFloor(session: SessionRecord, floor: number): void {

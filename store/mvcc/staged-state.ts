@@ -16,12 +16,12 @@ import { RecordWriter, type RecordSink } from './checked-record';
 import { putJournal } from './journal';
 import type { Version } from './key-index/index-reader';
 import type { KeyIndex } from './key-index/key-index';
-import { leaseKey, memberKey } from './keyspace';
+import { leaseKey, memberKey, sessionKey } from './keyspace';
 import { putLease, type LeaseRecord } from './lease-record';
 import { putMember, putRemovedMember } from './member-record';
 import { putApplied, type AppliedRecord, type Configuration } from './meta';
 import type { RecordCache } from './record-cache';
-import type { SessionTable } from './session-table';
+import type { ReplacedSession, SessionTable } from './session-table';
 import { addToStateHash, removeFromStateHash } from './state-hash';
 import { TableSums } from './table-sums';
 
@@ -82,6 +82,7 @@ export class StagedState {
   readonly #base: AppliedRecord;
   /** The state hash without the keys. */
   readonly #tablesHash: Hash128;
+  readonly #replacedSessions: ReplacedSession[] = [];
   /** The leases that the batch changed, if any, as they are now. */
   changedLeases: Map<string, LeaseRecord | undefined> | undefined;
   revision: Revision;
@@ -138,7 +139,12 @@ export class StagedState {
   /** The state hash, also in the middle of a batch. Writes changed users and sessions. */
   stateHash(): Hash128 {
     if (this.auth !== this.#writtenAuth) this.#writeAuth();
-    this.sessions.writeChanges(this.encoders.writer, this.sink, this.#tablesHash);
+    this.sessions.writeChanges(
+      this.encoders.writer,
+      this.sink,
+      this.#tablesHash,
+      this.#replacedSessions,
+    );
     const stateHash = this.#tablesHash.slice();
     addHash128(stateHash, this.index.hash);
     return stateHash;
@@ -174,6 +180,33 @@ export class StagedState {
     return applied;
   }
 
+  /**
+   * Writes what takes the tables back to before this batch, whether they have it or not. Valid from
+   * `finish` until the source advances.
+   */
+  undoTables(sink: RecordSink): void {
+    const source = this.#source;
+    const writer = new RecordWriter();
+    for (const leaseId of this.changedLeases?.keys() ?? []) {
+      const old = source.leases.get(leaseId);
+      if (old === undefined) sink.delete(leaseKey(leaseId));
+      else putLease(writer, sink, old);
+    }
+    for (const each of authDifferences(writer, source.auth, this.auth)) {
+      if (each.old !== undefined) sink.put(each.old.engineKey, each.old.engineValue);
+      else if (each.new !== undefined) sink.delete(each.new.engineKey);
+    }
+    if (this.members !== source.members || this.alarms !== source.alarms) {
+      const remove = (key: Uint8Array): void => sink.delete(key);
+      putMembersAndAlarms(writer, { put: remove, delete: remove }, this);
+      putMembersAndAlarms(writer, sink, source);
+    }
+    for (const [sessionId, value] of this.#replacedSessions.toReversed()) {
+      if (value === undefined) sink.delete(sessionKey(sessionId));
+      else sink.put(sessionKey(sessionId), value);
+    }
+  }
+
   /** Writes the changed leases, members and alarms, and returns their new `tablesCrc`. */
   #writeTables(): number {
     const source = this.#source;
@@ -191,8 +224,8 @@ export class StagedState {
     if (hasOthers) {
       this.#writeMembers();
       putAlarms(writer, this.sink, source.alarms, this.alarms);
-      sumMembers(writer, before, source);
-      sumMembers(writer, after, this);
+      putMembersAndAlarms(writer, before, source);
+      putMembersAndAlarms(writer, after, this);
     }
     this.tableGrowthBytes += after.bytes - before.bytes;
     return (this.#base.tablesCrc - before.crc + after.crc) >>> 0;
@@ -229,12 +262,12 @@ function recordBytes(record: AuthRecord | undefined): number {
   return record === undefined ? 0 : record.engineKey.length + record.engineValue.length;
 }
 
-function sumMembers(
+function putMembersAndAlarms(
   writer: RecordWriter,
-  sums: TableSums,
+  sink: RecordSink,
   { members, alarms }: Pick<StateSource, 'members' | 'alarms'>,
 ): void {
-  for (const member of members.members.values()) putMember(writer, sums, member);
-  for (const member of members.removed.values()) putRemovedMember(writer, sums, member);
-  putAlarms(writer, sums, [], alarms);
+  for (const member of members.members.values()) putMember(writer, sink, member);
+  for (const member of members.removed.values()) putRemovedMember(writer, sink, member);
+  putAlarms(writer, sink, [], alarms);
 }

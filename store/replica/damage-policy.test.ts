@@ -54,10 +54,8 @@ function failReads(engine: KvEngine, namespace: number = NAMESPACE.change): void
   const isBad = (key: Uint8Array): boolean =>
     key[0] === namespace && Buffer.compare(key, changeKey(2, 0)) !== 0;
   const iterate = engine.iterate.bind(engine);
-  engine.iterate = (range, options) =>
-    range.start[0] === namespace
-      ? { next: fail, close: () => Promise.resolve() }
-      : iterate(range, options);
+  engine.iterate = (range) =>
+    range.start[0] === namespace ? { next: fail, close: () => Promise.resolve() } : iterate(range);
   const getMany = engine.getMany.bind(engine);
   engine.getMany = (keys, ...rest) => (keys.some(isBad) ? fail() : getMany(keys, ...rest));
   const getSync = engine.getSync.bind(engine);

@@ -50,7 +50,6 @@ import type { FileSource } from './snapshot/file-export';
 import { OpenExports } from './snapshot/open-exports';
 import { writeRaisedRevision } from './snapshot/raise-revision';
 import type { ExportContent, StateExport } from './snapshot/state-export';
-import { TableSnapshots } from './snapshot/table-snapshots';
 import { STATE_DEFAULTS, type StateStoreOptions } from './state-options';
 import { measureTables, type TableSizes } from './table-sizes';
 
@@ -59,7 +58,6 @@ export class StateStore {
   readonly #options: Required<StateStoreOptions>;
   readonly #engine: KvEngine;
   readonly #views: ReadViews;
-  readonly #tables: TableSnapshots;
   readonly #source: CurrentTables;
   readonly #scanSource: ScanSource;
   readonly #batchBase: BatchBase;
@@ -151,8 +149,7 @@ export class StateStore {
     this.ranges = new RangeReader(common);
     this.events = new EventReader(common, views);
     this.retained = new RetainedReader({ ...common, retainer });
-    const tables = (this.#tables = new TableSnapshots(engine));
-    this.exports = new OpenExports({ ...common, clusterId, tables, published: this.#published });
+    this.exports = new OpenExports({ ...common, clusterId, published: this.#published });
     this.fileSource = { ...common, retainer };
     this.checks = new StateChecks({ ...common, export: () => this.export('retained') });
     const budget = new TurnBudget(this.ranges, clock && (() => delay(clock, 0)));
@@ -347,7 +344,7 @@ export class StateStore {
       let listed = yield* events.complete();
       const sync = this.syncEveryBatch && (batch.changesRules || !this.#engine.syncSoon);
       if (sync || records.tryWrite?.() !== true) {
-        this.#tables.beginWrite();
+        this.exports.unpublished = staged;
         yield () => records.write({ sync }).then(() => faults('applyAfterBatch'));
         listed = yield* events.complete();
       } else {
@@ -373,7 +370,7 @@ export class StateStore {
     this.#applied = applied;
     this.#source.advance(staged);
     this.#publishHashes();
-    this.#tables.endWrite();
+    this.exports.unpublished = undefined;
     let changeCount = 0;
     for (const revision of staged.revisions) changeCount += revision.changeCount;
     this.grownBytes += staged.grownBytes;

@@ -66,7 +66,7 @@ async function openEngines(t: Test) {
 for (const step of ['append', 'flush']) {
   t.test(`after a failed ${step}, reads go on and no write is lost (S66)`, { skip }, async (t) => {
     const { root, engine, failure, restart } = await openEngines(t);
-    const before = engine.snapshot();
+    const before = engine.iterate(ALL);
     await put(engine, 'b');
     fill(root);
     const flushed = step === 'flush' ? engine.flush() : Promise.resolve();
@@ -77,8 +77,11 @@ for (const step of ['append', 'flush']) {
     await written;
     await engine.reclaim(ALL);
     t.equal(await keysOf(engine, ALL), 'abcd');
-    t.equal(await keysOf(engine, ALL, { snapshot: before }), 'a');
-    before.close();
+    t.same(
+      (await before.next(9)).map(({ key }) => Buffer.from(key).toString()),
+      ['a'],
+    );
+    await before.close();
     await put(engine, 'e');
     t.equal(await keysOf(await restart(), ALL), 'abcde');
     t.equal(readdirSync(join(root, 'state')).length, 2, 'one generation and the pointer');

@@ -12,7 +12,7 @@ for (const [scene, claim, printed] of [
   ['startRaftNode', 'waits for a descriptor', 'written'],
   ['startKeelson', 'serves its clients with the last descriptors', '200'],
   ['scan', 'skips no table of an earlier run', 'abcd'],
-  ['uncachedScan', 'fails if it cannot open a table', 'STORE_OVERLOADED '.repeat(2) + 'abcd'],
+  ['uncachedScan', 'fails if it cannot open a table', 'STORE_OVERLOADED abcd'],
 ] as const) {
   t.test(`${scene} ${claim}`, async (t) => {
     const command = [process.execPath, PROGRAM, scene, t.testdir()];

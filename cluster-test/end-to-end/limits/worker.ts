@@ -9,7 +9,6 @@ import { reserveAddress } from '../../../base/test-support/free-ports';
 import { asPackagedProgram } from '../../../runtime/library/store/test-support';
 import { startRaftNode } from '../../../runtime/raft-entry';
 import { openStore } from '../../../runtime/store-entry';
-import type { EngineReadOptions } from '../../../store/engine/engine';
 import { LevelEngineSet } from '../../../store/engine/level/level-engine-set';
 import { startKeelson } from '../../../testing';
 
@@ -127,22 +126,18 @@ const SCENES: Readonly<Record<string, () => Promise<unknown>>> = {
     await first.engine.flush();
     await first.engines.close();
     const { engine } = await put('abdefghyz');
-    const page = (how: EngineReadOptions): Promise<unknown> =>
+    const page = (): Promise<unknown> =>
       engine
-        .iterate({ start: utf8('a'), end: utf8('zz') }, how)
+        .iterate({ start: utf8('a'), end: utf8('zz') })
         .next(4)
         .then(
           (entries) => entries.map(({ key }) => Buffer.from(key).toString()).join(''),
           (error: unknown) => (error as { code?: string }).code,
         );
     holdAll();
-    const ends = [];
-    const snapshot = engine.snapshot();
-    for (const how of [{}, { snapshot }]) {
-      ends.push(await page(how));
-    }
+    const withoutDescriptors = await page();
     release();
-    return [...ends, await page({})].join(' ');
+    return [withoutDescriptors, await page()].join(' ');
   },
 };
 

@@ -5,7 +5,7 @@
 import { UnverifiedLinks } from '../../../store/engine/level/verification/unverified-links';
 import { Compactions } from '../../../store/engine/level/read-write/compactions';
 import { LevelReads } from '../../../store/engine/level/read-write/reads';
-import { LevelSnapshot, LevelSnapshots } from '../../../store/engine/level/read-write/snapshots';
+import { LevelSnapshots } from '../../../store/engine/level/read-write/snapshots';
 
 /** What a run does at those calls. A read is identified by its array of keys. */
 export interface Taps {
@@ -53,7 +53,7 @@ export function installTaps(taps: Taps): () => void {
     }),
     // Unlike LevelDB's own merges, this one is manual, so the engine must know of it (S79).
     wrap(Compactions.prototype, 'start', (call) => call(taps.mergesAll() ? ALL_KEYS : undefined)),
-    wrap(LevelSnapshot.prototype, 'getMany', async (call, keys) => {
+    wrap(LevelSnapshots.prototype, 'getMany', async (call, keys) => {
       const values = await call();
       await taps.afterLookup(keys);
       return values;

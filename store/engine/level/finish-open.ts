@@ -1,7 +1,6 @@
 /** The steps of a start between LevelDB's own opening and the first read. */
 import type { LevelEngineOptions, OpenedLevel } from './contract';
 import { LevelManifest } from './formats/manifest';
-import type { LevelCursor } from './read-write/cursor';
 import type { prepareLevelFiles } from './recovery/prepare';
 import { repairSplitKeys } from './recovery/split-keys';
 
@@ -17,7 +16,6 @@ export async function finishOpen(
   engine: StartingLevel,
   { files }: LevelEngineOptions,
   { split, unverified }: Awaited<ReturnType<typeof prepareLevelFiles>>,
-  openCursor: () => LevelCursor,
 ): Promise<void> {
   await unverified?.start();
   const manifest = new LevelManifest();
@@ -25,7 +23,7 @@ export async function finishOpen(
   engine.sequence = manifest.lastSequence;
   if (split.length > 0) {
     await engine.verified();
-    await repairSplitKeys(engine, openCursor(), split);
+    await repairSplitKeys(engine, split);
   }
   const cached = engine.cacheTables();
   // If it fails, reads open their tables themselves, and report what is wrong.

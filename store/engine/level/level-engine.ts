@@ -17,8 +17,6 @@ import type {
   EngineBatch,
   EngineIterator,
   EngineRange,
-  EngineReadOptions,
-  EngineSnapshot,
   EngineWriteOptions,
   KvEngine,
   ReclaimOptions,
@@ -28,7 +26,6 @@ import { shareChecksumAddon } from './formats/checksum';
 import { Compactions, type Compacting } from './read-write/compactions';
 import { CacheCoverage, cacheTables } from './read-write/table-cache';
 import type { LevelEngineOptions, OpenedLevel } from './contract';
-import { LevelCursor } from './read-write/cursor';
 import { noNewLog, openError, readError, writeError } from './errors';
 import { TableChecks } from './verification/table-checks';
 import { EMPTY_RANGE_KEY, END_KEY, flushKey } from './read-write/control-keys';
@@ -81,7 +78,7 @@ export async function openLevelEngine(given: LevelEngineOptions): Promise<Opened
   }
   const engine = new LevelEngine(database, options, prepared.unverified);
   try {
-    await finishOpen(engine, options, prepared, () => new LevelCursor(database, {}));
+    await finishOpen(engine, options, prepared);
   } catch (error) {
     await engine.close();
     throw readError(directory, error);
@@ -213,8 +210,8 @@ class LevelEngine implements OpenedLevel {
     return this.#reads.getMany(keys);
   }
 
-  iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator {
-    return this.#reads.iterate(range, options);
+  iterate(range: EngineRange): EngineIterator {
+    return this.#reads.iterate(range);
   }
 
   batch(): EngineBatch {
@@ -273,10 +270,6 @@ class LevelEngine implements OpenedLevel {
     this.#hasNewLog = false;
   }
 
-  snapshot(): EngineSnapshot {
-    return this.#unlessClosed(() => this.#snapshots.open());
-  }
-
   async flush(onRoom?: () => void): Promise<void> {
     await this.#flush({ start: EMPTY_RANGE_KEY, end: EMPTY_RANGE_KEY }, onRoom);
   }
@@ -304,7 +297,7 @@ class LevelEngine implements OpenedLevel {
     assert(this.#writesInFlight === 0, 'no write is in flight when a flush begins (S4)');
     assert(!this.#isFlushing, 'one flush at a time');
     await this.flushBlocker;
-    await this.#snapshots.convertOutdated();
+    await this.#snapshots.outdatedReleased();
     const { files } = this.#options;
     // Sync the log before it is closed, or a power cut could make the next log useless (S3).
     const synced = this.#database.del(flushKey(this.#flushes++), { sync: true } as object);

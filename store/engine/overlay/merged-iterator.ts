@@ -1,10 +1,27 @@
-/** An iterator of the base engine, with the overlay's changes merged in. */
+/** An iterator of an engine, with changes from memory merged in. */
 import { compareBytes, copyBytes } from '../../../base/encoding/bytes';
+import { BytesMap } from '../../../base/encoding/bytes-map';
 import type { Change } from '../change-batch';
-import type { EngineEntry, EngineIterator } from '../engine';
+import type { EngineEntry, EngineIterator, EngineRange, KvEngine } from '../engine';
+
+/** Iterates as if `engine` had got these changes, in this order. */
+export function iterateWith(
+  engine: KvEngine,
+  range: EngineRange,
+  changes: Iterable<Change>,
+): EngineIterator {
+  const { start, end } = range;
+  const newest = new BytesMap<Change>();
+  for (const change of changes) {
+    if (compareBytes(change.key, start) < 0) continue;
+    if (end === undefined || compareBytes(change.key, end) < 0) newest.set(change.key, change);
+  }
+  const iterator = engine.iterate(range);
+  return newest.size === 0 ? iterator : new MergedIterator(iterator, newest.values());
+}
 
 /** Merges two sorted sequences. For a key in both, the change wins. */
-export class MergedIterator implements EngineIterator {
+class MergedIterator implements EngineIterator {
   readonly #base: EngineIterator;
   /** In descending order: the next one is the last. */
   readonly #changes: Change[];

@@ -12,9 +12,7 @@
  * A base that is corrupt may take no more writes. They then stay here and only flushes fail, so the
  * WAL keeps them, and the member can still apply its alarm (S7).
  */
-import { assert } from '../../../base/assert';
 import { copyBytes } from '../../../base/encoding/bytes';
-import { BytesMap } from '../../../base/encoding/bytes-map';
 import { mark } from '../../../base/mark';
 import { delay, type Cancel, type Clock } from '../../../base/ports/clock';
 import { noFaults, type FaultPoint } from '../../../base/ports/fault-point';
@@ -31,15 +29,12 @@ import type {
   EngineBatch,
   EngineIterator,
   EngineRange,
-  EngineReadOptions,
-  EngineSnapshot,
   Flush,
   KvEngine,
   ReclaimOptions,
 } from '../engine';
 import { Layer } from './layer';
-import { MergedIterator } from './merged-iterator';
-import { OverlaySnapshot, SharedSnapshot, type Moment } from './overlay-snapshot';
+import { iterateWith } from './merged-iterator';
 
 /** What an overlay needs besides its base. */
 export interface OverlayOptions {
@@ -66,9 +61,7 @@ export class OverlayEngine implements KvEngine {
   #hasFailed = false;
   /** Why the base takes no writes, if that is corruption. */
   #refusal: StoreError | undefined;
-  #sequence = 0;
-  /** Serves all snapshots until the base changes. */
-  #baseSnapshot: SharedSnapshot | undefined;
+  #deferredWrites = 0;
   #cancelTimer: Cancel | undefined;
   /** Set from `syncSoon` until that sync is queued. */
   #cancelSync: Cancel | undefined;
@@ -118,25 +111,19 @@ export class OverlayEngine implements KvEngine {
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {
-    const change = findChange(this.#momentOf(), key);
+    const change = this.#find(key);
     return change === undefined ? this.base.getSync(key) : valueOf(change);
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
-    const moment = this.#momentOf();
-    const changes = keys.map((key) => findChange(moment, key));
+    const changes = keys.map((key) => this.#find(key));
     const values = await this.base.getMany(keys);
     return changes.map((change, at) => (change === undefined ? values[at] : valueOf(change)));
   }
 
-  iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator {
-    const { layers, sequence, base } = this.#momentOf(options);
-    const iterator = this.base.iterate(range, { snapshot: base?.snapshot });
-    const oldestFirst = layers.toReversed().flatMap((layer) => layer.findAll(range, sequence));
-    if (oldestFirst.length === 0) return iterator;
-    const newest = new BytesMap<Change>();
-    for (const change of oldestFirst) newest.set(change.key, change);
-    return new MergedIterator(iterator, newest.values());
+  iterate(range: EngineRange): EngineIterator {
+    const oldestFirst = [...(this.#draining?.lastChanges() ?? []), ...this.#open.lastChanges()];
+    return iterateWith(this.base, range, oldestFirst);
   }
 
   batch(): EngineBatch {
@@ -145,11 +132,6 @@ export class OverlayEngine implements KvEngine {
 
   syncSoon(): void {
     this.#cancelSync ??= this.#clock.after(this.#limits.syncDelayMs, () => void this.#drainAll());
-  }
-
-  snapshot(): EngineSnapshot {
-    this.#baseSnapshot ??= new SharedSnapshot(this.base.snapshot());
-    return new OverlaySnapshot(this.#layers(), this.#sequence, this.#baseSnapshot);
   }
 
   async flush(onRoom?: () => void): Promise<void> {
@@ -194,7 +176,6 @@ export class OverlayEngine implements KvEngine {
   /** Drains, so that the base can be closed. What fails to drain is lost as in a crash. */
   async settle(): Promise<void> {
     await this.#drainAll().catch(() => undefined);
-    this.#releaseBaseSnapshot();
   }
 
   async close(): Promise<void> {
@@ -206,7 +187,7 @@ export class OverlayEngine implements KvEngine {
     const { bytes, keyCount } = this.#open;
     if (this.#hasFailed || bytes + batch.bytes >= this.#limits.layerBytes) return false;
     if (keyCount + batch.changes.length >= this.#limits.layerKeys) return false;
-    this.#open.add(batch, ++this.#sequence);
+    this.#open.add(batch);
     this.#cancelTimer ??= this.#clock.after(this.#limits.delayMs, () => void this.#drain());
     return true;
   }
@@ -214,10 +195,10 @@ export class OverlayEngine implements KvEngine {
   async #defer(batch: Changes): Promise<void> {
     if (this.#hasFailed) return this.#drained;
     if (this.#tryDefer(batch)) {
-      if (this.#sequence % this.#limits.writesPerYield === 0) await delay(this.#clock, 0);
+      if (++this.#deferredWrites % this.#limits.writesPerYield === 0) await delay(this.#clock, 0);
       return;
     }
-    this.#open.add(batch, ++this.#sequence);
+    this.#open.add(batch);
     mark('overlay layer full');
     // Waiting for the previous drain bounds the memory.
     const previous = this.#drained;
@@ -227,8 +208,7 @@ export class OverlayEngine implements KvEngine {
 
   async #writeThrough(batch: Changes, sync: boolean): Promise<void> {
     await this.#drain();
-    if (await this.#writeToBase(batch.changes, sync)) this.#releaseBaseSnapshot();
-    else this.#open.add(batch, ++this.#sequence);
+    if (!(await this.#writeToBase(batch.changes, sync))) this.#open.add(batch);
   }
 
   /** Resolves with false if the base is corrupt, and has not taken the changes. */
@@ -280,39 +260,16 @@ export class OverlayEngine implements KvEngine {
     await this.#faults('overlayBeforeDrain');
     if (!(await this.#writeToBase(layer.lastChanges(), sync))) return;
     await this.#faults('overlayAfterDrain');
-    // In one turn: a snapshot needs either the layer or a base snapshot that includes it.
     this.#draining = undefined;
-    this.#releaseBaseSnapshot();
   }
 
-  #releaseBaseSnapshot(): void {
-    this.#baseSnapshot?.release();
-    this.#baseSnapshot = undefined;
-  }
-
-  #layers(): readonly Layer[] {
-    return this.#draining === undefined ? [this.#open] : [this.#open, this.#draining];
-  }
-
-  #momentOf({ snapshot }: EngineReadOptions = {}): Moment {
-    if (snapshot === undefined) {
-      return { layers: this.#layers(), sequence: this.#sequence, base: undefined };
-    }
-    assert(snapshot instanceof OverlaySnapshot, 'a snapshot is used on the engine it came from');
-    return snapshot;
+  #find(key: Uint8Array): Change | undefined {
+    return this.#open.find(key) ?? this.#draining?.find(key);
   }
 }
 
 function isSmall({ changes, bytes }: Changes, limits: StoreTuning['overlay']): boolean {
   return bytes <= limits.batchBytes && changes.length <= limits.batchChanges;
-}
-
-function findChange({ layers, sequence }: Moment, key: Uint8Array): Change | undefined {
-  for (const layer of layers) {
-    const change = layer.isEmpty ? undefined : layer.find(key, sequence);
-    if (change !== undefined) return change;
-  }
-  return undefined;
 }
 
 function valueOf({ value }: Change): Uint8Array | undefined {

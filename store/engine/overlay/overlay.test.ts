@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/ports/clock';
 import { SeededRandom } from '../../../base/ports/random';
 import { DEFAULT_TUNING } from '../../tuning';
 import { engineConformance } from '../conformance';
-import { readAll, type EngineReadOptions, type EngineSnapshot, type KvEngine } from '../engine';
+import { readAll, type EngineIterator, type KvEngine } from '../engine';
 import { transferFiles } from '../engine-set-conformance';
 import { MemoryEngine } from '../memory-engine';
 import { MemoryEngineSet } from '../memory-engine-set';
@@ -37,8 +37,8 @@ async function put(engine: KvEngine, key: string, value: string, sync = false) {
   if (sync || batch.tryWrite?.() !== true) await batch.write({ sync });
 }
 
-async function pairs(engine: KvEngine, options: EngineReadOptions = {}) {
-  const entries = await readAll(engine, ALL, options);
+async function pairs(engine: KvEngine) {
+  const entries = await readAll(engine, ALL);
   return entries.map(({ key, value }) => [fromUtf8(key), fromUtf8(value)]);
 }
 
@@ -192,7 +192,7 @@ t.test('outgoing files hold the writes that the overlay has deferred (S74)', asy
   t.same(await pairs(await transferFiles(outgoing, target)), [['deferred', '1']]);
 });
 
-t.test('S8 reads and snapshots match a model, and the base holds a prefix', async (t) => {
+t.test('S8 reads and old iterators match a model, and the base holds a prefix', async (t) => {
   const random = new SeededRandom('overlay');
   const { clock, fire } = manualClock();
   const held: (() => void)[] = [];
@@ -201,7 +201,7 @@ t.test('S8 reads and snapshots match a model, and the base holds a prefix', asyn
   const engine = new OverlayEngine(base, { clock, faults: hold });
   const model = new Map<string, string>();
   const states = new Set(['[]']);
-  const snapshots: { snapshot: EngineSnapshot | undefined; expected: string[][] }[] = [];
+  const waiting: { iterator: EngineIterator; inRange: string[][] }[] = [];
   const anyKey = () => `k${random.below(30)}`;
   const wrong: unknown[] = [];
   const check = (round: number, found: unknown, expected: unknown) => {
@@ -230,21 +230,23 @@ t.test('S8 reads and snapshots match a model, and the base holds a prefix', asyn
     if (random.below(2) === 0) held.shift()?.();
     await turn();
 
-    snapshots.push({ snapshot: engine.snapshot(), expected });
-    if (snapshots.length > 4) snapshots.splice(random.below(4), 1)[0]!.snapshot!.close();
-    for (const each of [...snapshots, { snapshot: undefined, expected }]) {
-      const [start, end] = [anyKey(), anyKey()].sort() as [string, string];
-      const range = { start: utf8(start), end: utf8(end) };
-      const iterator = engine.iterate(range, { snapshot: each.snapshot });
+    const [start, end] = [anyKey(), anyKey()].sort() as [string, string];
+    const open = () => ({
+      iterator: engine.iterate({ start: utf8(start), end: utf8(end) }),
+      inRange: expected.filter(([key]) => key! >= start && key! < end),
+    });
+    waiting.push(open());
+    const old = waiting.length > 4 ? waiting.splice(random.below(4), 1) : [];
+    for (const { iterator, inRange } of [...old, open()]) {
       const found: string[][] = [];
       for (let chunk; (chunk = await iterator.next(1 + random.below(3))).length > 0;) {
         found.push(...chunk.map(({ key, value }) => [fromUtf8(key), fromUtf8(value)]));
       }
-      const inRange = each.expected.filter(([key]) => key! >= start && key! < end);
       check(round, found, inRange);
-      const value = engine.getSync(utf8(start));
-      const pair = expected.find(([key]) => key === start);
-      check(round, value && fromUtf8(value), pair?.[1]);
+    }
+    for (const key of [start, end]) {
+      const value = engine.getSync(utf8(key));
+      check(round, value && fromUtf8(value), model.get(key));
     }
     const stored = await pairs(base);
     check(round, states.has(JSON.stringify(stored)), true);

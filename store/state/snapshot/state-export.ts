@@ -5,15 +5,14 @@
 import { assert } from '../../../base/assert';
 import type { Hash128 } from '../../../base/encoding/hash128';
 import { mark } from '../../../base/mark';
-import { chunksOf } from '../../engine';
+import { chunksOf, type EngineIterator } from '../../engine';
 import { storeError } from '../../errors';
-import { checkedBody, corrupt, cutOf, NAMESPACE, namespaceBounds } from '../../mvcc';
-import { FIRST_REVISION, TABLE_NAMESPACES, TableSums, type ChangeCursor } from '../../mvcc';
+import { checkedBody, corrupt, cutOf } from '../../mvcc';
+import { FIRST_REVISION, TableSums, type ChangeCursor } from '../../mvcc';
 import { scanChanges, scanVisible, withoutCache, type ScanSource } from '../read/change-scan';
 import type { ReadView } from '../read/read-view';
 import type { ExportMeta } from './export-meta';
 import { PieceWriter } from './piece-writer';
-import type { HeldTables } from './table-snapshots';
 import { withoutPauses } from './without-pauses';
 
 /**
@@ -26,11 +25,10 @@ export type ExportContent = 'whole' | 'backup' | 'retained';
 export interface StateExportOptions {
   readonly source: ScanSource;
   readonly view: ReadView;
-  readonly tables: HeldTables;
+  readonly tables: EngineIterator;
   readonly meta: ExportMeta;
   /** The keys' share of the state hash. */
   readonly keysHash: Hash128;
-  readonly content: ExportContent;
   readonly onClosed: () => void;
 }
 
@@ -101,7 +99,7 @@ export class StateExport {
   async #release(): Promise<void> {
     // Ignore a failure to close an iterator: closing the engine will close it.
     await this.#stream.return(undefined).catch(() => undefined);
-    this.#options.tables.release();
+    await this.#options.tables.close().catch(() => undefined);
     this.view.release();
     this.#options.onClosed();
   }
@@ -141,14 +139,10 @@ export class StateExport {
   }
 
   async *#tables(): AsyncGenerator<void> {
-    const { source, tables, meta, content } = this.#options;
+    const { source, tables, meta } = this.#options;
     const { engine } = source;
-    const { start } = namespaceBounds(TABLE_NAMESPACES[0] as number);
-    const sessions = namespaceBounds(NAMESPACE.session);
-    const end = content === 'backup' ? sessions.start : sessions.end;
     const sums = new TableSums();
-    const iterator = engine.iterate({ start, end }, { snapshot: tables.snapshot });
-    for await (const chunk of chunksOf(iterator)) {
+    for await (const chunk of chunksOf(tables)) {
       for (const record of chunk) {
         checkedBody(engine.location, record.key, record.value);
         sums.put(record.key, record.value);
@@ -156,7 +150,6 @@ export class StateExport {
       }
       yield;
     }
-    tables.release();
     const mismatch = sums.mismatch(meta.applied, this.#options.keysHash);
     if (mismatch !== undefined) throw corrupt(engine.location, mismatch);
   }

@@ -1,6 +1,6 @@
 /** The reads of a LevelDB engine, which keep out of damaged and unverified tables. */
 import { assert } from '../../../../base/assert';
-import type { EngineEntry, EngineIterator, EngineRange, EngineReadOptions } from '../../engine';
+import type { EngineEntry, EngineIterator, EngineRange } from '../../engine';
 import { iterateAdmitted, readAdmitted, readAdmittedSync } from '../verification/admitted-reads';
 import type { DamagedKeys } from '../verification/damaged-keys';
 import type { LevelSnapshots } from './snapshots';
@@ -41,9 +41,7 @@ export class LevelReads {
     if (keys.length === 0) return [];
     for (const key of keys) this.#parts.damaged?.rejectGet(key);
     const read = (): Promise<readonly (Uint8Array | undefined)[]> =>
-      this.knowsDamage
-        ? this.#seekMany(keys)
-        : this.#parts.snapshots.read(undefined, (each) => each.getMany(keys));
+      this.knowsDamage ? this.#seekMany(keys) : this.#parts.snapshots.getMany(keys);
     try {
       const pending = this.#pending;
       return await (pending ? readAdmitted(pending, keys, read) : read());
@@ -52,10 +50,8 @@ export class LevelReads {
     }
   }
 
-  iterate(range: EngineRange, { snapshot }: EngineReadOptions = {}): EngineIterator {
-    const native = this.#unlessClosed(() =>
-      this.#parts.snapshots.read(snapshot, (each) => each.iterate(range)),
-    );
+  iterate(range: EngineRange): EngineIterator {
+    const native = this.#unlessClosed(() => this.#parts.snapshots.iterate(range));
     const pending = this.#pending;
     const next = pending ? iterateAdmitted(pending, native, range) : native;
     let position = range.start;
@@ -88,10 +84,8 @@ export class LevelReads {
     const values: (Uint8Array | undefined)[] = [];
     for (const key of keys) {
       damaged?.rejectGet(key);
-      const value = snapshots.read(undefined, async (each) =>
-        damaged?.maySeek(key) === false ? (await each.getMany([key]))[0] : each.seek(key),
-      );
-      values.push(await value);
+      if (damaged?.maySeek(key) === false) values.push(...(await snapshots.getMany([key])));
+      else values.push(await snapshots.seek(key));
     }
     return values;
   }

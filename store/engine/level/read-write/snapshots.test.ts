@@ -1,13 +1,14 @@
 /** Snapshots and iterators that outlast LevelDB's merges (S64). */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { Level } from 'level';
 import t, { type Test } from 'tap';
 import { fromUtf8, utf8 } from '../../../../base/encoding/bytes';
 import { RealDisk } from '../../../../base/node';
 import { SeededRandom } from '../../../../base/ports/random';
-import { readAll, type KvEngine } from '../../engine';
-import { LevelSnapshot } from './snapshots';
+import type { KvEngine } from '../../engine';
+import { LevelSnapshots } from './snapshots';
 import { CacheCoverage } from './table-cache';
 import { openLevelEngine } from '../level-engine';
 import { LevelFiles } from '../level-files';
@@ -38,88 +39,47 @@ t.test('no reader makes a merge keep old versions (S64)', async (t) => {
   const engine = await open();
   await put(engine, [KEY], utf8('first'));
   await engine.flush();
-  const snapshot = engine.snapshot();
-  const iterators = [engine.iterate(ALL), engine.iterate(ALL, { snapshot })];
+  const iterator = engine.iterate(ALL);
   for (const value of VERSIONS) await put(engine, [KEY], value);
   await engine.reclaim(ALL);
   t.same(await split(), []);
   t.ok((await engine.sizeBytes()) < 400_000);
-  for (const iterator of [...iterators, engine.iterate(ALL, { snapshot })]) {
-    t.equal(fromUtf8((await iterator.next(9))[0]!.value), 'first');
-  }
+  t.equal(fromUtf8((await iterator.next(9))[0]!.value), 'first');
   await engine.close();
   await t.rejects(engine.getMany([KEY]), { code: 'STORE_STOPPED' });
 });
 
-t.test(
-  'an iterator replaces a snapshot before LevelDB switches its log by itself (S64)',
-  async (t) => {
-    const engine = await setUp(t).open({ writeBufferBytes: 1_000_000 });
-    const snapshot = engine.snapshot();
-    for (const value of VERSIONS.slice(0, 3)) await put(engine, [KEY], value);
-    t.ok(snapshot instanceof LevelSnapshot && snapshot.isIteratorBacked);
-    await engine.close();
-  },
-);
-
-t.test('concurrent readers of an iterator-backed snapshot see its state', async (t) => {
-  const engine = await setUp(t).open();
-  const keys = Array.from({ length: 2_500 }, (_, i) => utf8(`k${1_000 + i}`));
-  keys.push(Uint8Array.of(0x6b, 0xff));
-  await put(engine, keys, utf8('old'));
-  const snapshot = engine.snapshot();
-  const ranges = [ALL, { start: keys[7]!, end: keys[1_007] }, { start: utf8('z') }];
-  const read = () =>
-    Promise.all([
-      ...ranges.map((range) => readAll(engine, range, { snapshot })),
-      readAll(engine, { start: keys[3]!, end: keys[9] }, { snapshot }),
-    ]).then((results) => JSON.stringify(results));
-  const before = await read();
-  const lastTwo = { start: keys.at(-2)!, end: utf8('l') };
-  const begun = engine.iterate(lastTwo, { snapshot });
-  await put(engine, [...keys, utf8('z')], utf8('new'));
-  await engine.reclaim(ALL);
-  t.ok(snapshot instanceof LevelSnapshot && snapshot.isIteratorBacked);
-  t.equal(await read(), before);
-  t.same(
-    (await begun.next(9)).map(({ value }) => fromUtf8(value)),
-    ['old', 'old'],
-  );
-  await engine.close();
+t.test('a write that may switch logs waits for a lookup that lacks a write (S64)', async (t) => {
+  const lookup = Promise.withResolvers<Uint8Array[]>();
+  const database = { getMany: () => lookup.promise } as never;
+  const snapshots = new LevelSnapshots(database, { maySkipTables: () => true, iteratorBytes: 1 });
+  let writes = 0;
+  const write = () => Promise.resolve(void (writes += 1));
+  const values = snapshots.getMany([KEY]);
+  await snapshots.write(write, true);
+  const second = snapshots.write(write, true);
+  await setImmediate();
+  t.equal(writes, 1);
+  lookup.resolve([KEY]);
+  await Promise.all([values, second]);
+  t.equal(writes, 2);
 });
 
-t.test('an iterator-backed snapshot reports a block that LevelDB cannot read (S7)', async (t) => {
-  const { directory, open } = setUp(t);
-  const engine = await open();
-  await put(engine, [KEY, utf8('later')], new Uint8Array(100_000));
-  await engine.flush();
-  const snapshot = engine.snapshot();
-  const path = join(
-    directory,
-    (await readdir(directory)).find((name) => name.endsWith('.ldb'))!,
-  );
-  await writeFile(path, (await readFile(path)).fill(0xff, 0, 16), { flag: 'r+' });
-  await put(engine, [utf8('z')], KEY);
-  await engine.flush();
-  const corrupt = { code: 'STORE_CORRUPT' };
-  const iterator = engine.iterate({ start: KEY, end: utf8('l') }, { snapshot });
-  await t.rejects(iterator.next(1), corrupt);
-  await engine.close();
-});
-
-t.test('no chunk of an iterator-backed snapshot lacks what LevelDB has skipped', async (t) => {
+t.test('no chunk of an old iterator lacks a block that LevelDB cannot read (S7)', async (t) => {
   const { directory, open } = setUp(t);
   const engine = await open();
   await put(engine, [KEY, utf8('later'), utf8('m')], new Uint8Array(100_000));
   await engine.flush();
-  const snapshot = engine.snapshot();
+  const iterators = [
+    engine.iterate({ start: KEY, end: utf8('l') }),
+    engine.iterate({ start: KEY }),
+  ];
   const name = (await readdir(directory)).find((each) => each.endsWith('.ldb'))!;
   const path = join(directory, name);
   await writeFile(path, (await readFile(path)).fill(0xff, 0, 16), { flag: 'r+' });
   await put(engine, [utf8('z')], KEY);
   await engine.flush();
-  t.ok(snapshot instanceof LevelSnapshot && snapshot.isIteratorBacked);
-  await t.rejects(engine.iterate({ start: KEY }, { snapshot }).next(1), { code: 'STORE_CORRUPT' });
+  for (const iterator of iterators) await t.rejects(iterator.next(1), { code: 'STORE_CORRUPT' });
   await engine.close();
 });
 

@@ -5,11 +5,10 @@
  * merge. LevelDB then still reads, but fails every write, and after a failed append its log would
  * hide later batches. So writes go one at a time, and the first that fails makes the engine set
  * reopen the files in another directory, as after a crash. The write is repeated there. The failed
- * database serves reads until then, and its snapshots and iterators until they close.
+ * database serves reads until then, and its iterators until they close.
  */
 import { isAborted } from '../../../../base/async/is-aborted';
 import { Serial } from '../../../../base/async/serial';
-import { assert } from '../../../../base/assert';
 import { backoff } from '../../../../base/backoff';
 import { equalBytes } from '../../../../base/encoding/bytes';
 import { mark } from '../../../../base/mark';
@@ -21,8 +20,6 @@ import type {
   EngineBatch,
   EngineIterator,
   EngineRange,
-  EngineReadOptions,
-  EngineSnapshot,
   Flush,
   KvEngine,
   ReclaimOptions,
@@ -48,30 +45,13 @@ export interface ReopeningOptions {
 
 interface Database {
   readonly engine: OpenedLevel;
-  /** Snapshots, iterators and running calls. */
+  /** Iterators and running calls. */
   users: number;
 }
 
 interface Patience {
   readonly handler: ShortageHandler;
   readonly headroom: Headroom;
-}
-
-class HeldSnapshot implements EngineSnapshot {
-  readonly database: Database;
-  readonly inner: EngineSnapshot;
-  readonly #release: () => void;
-
-  constructor(database: Database, inner: EngineSnapshot, release: () => void) {
-    this.database = database;
-    this.inner = inner;
-    this.#release = release;
-  }
-
-  close(): void {
-    this.inner.close();
-    this.#release();
-  }
 }
 
 /** Until {@link ReopeningEngine.waitOnShortage}, it only passes calls on. */
@@ -142,20 +122,14 @@ export class ReopeningEngine implements KvEngine {
     return this.#use((engine) => engine.getMany(keys));
   }
 
-  iterate(range: EngineRange, options?: EngineReadOptions): EngineIterator {
-    const held = heldOf(options);
-    const database = held?.database ?? this.#current;
-    const iterator = database.engine.iterate(range, { snapshot: held?.inner });
+  iterate(range: EngineRange): EngineIterator {
+    const database = this.#current;
+    const iterator = database.engine.iterate(range);
     const release = this.#hold(database);
     return {
       next: (count) => iterator.next(count),
       close: () => iterator.close().finally(release),
     };
-  }
-
-  snapshot(): EngineSnapshot {
-    const database = this.#current;
-    return new HeldSnapshot(database, database.engine.snapshot(), this.#hold(database));
   }
 
   batch(): EngineBatch {
@@ -350,10 +324,4 @@ export class ReopeningEngine implements KvEngine {
     this.#failed.set(database, removal);
     return removal;
   }
-}
-
-function heldOf({ snapshot }: EngineReadOptions = {}): HeldSnapshot | undefined {
-  const isOwn = snapshot === undefined || snapshot instanceof HeldSnapshot;
-  assert(isOwn, 'a snapshot is used on the engine it came from');
-  return snapshot;
 }

@@ -2,8 +2,8 @@
  * Repairs keys that have versions in two tables of one level, as releases up to 0.4.0 left them
  * (S64). A version above both hides the older one, in whichever order LevelDB merges them.
  */
-import type { KvEngine } from '../../engine';
-import type { LevelCursor } from '../read-write/cursor';
+import { keyAfter } from '../../../../base/encoding/bytes';
+import { readAll, type KvEngine } from '../../engine';
 import type { LevelTable } from '../formats/manifest';
 
 /** Finds the keys whose versions are split across two tables of one level. */
@@ -19,18 +19,16 @@ export function splitKeys(tables: Iterable<LevelTable>): Uint8Array[] {
   return [...split].map((key) => Buffer.from(key, 'latin1'));
 }
 
-/** Reads with `cursor`, which finds the newest version even after LevelDB has reordered them. */
+/** Reads with an iterator, which finds the newest version even after LevelDB has reordered them. */
 export async function repairSplitKeys(
   engine: KvEngine,
-  cursor: LevelCursor,
   keys: readonly Uint8Array[],
 ): Promise<void> {
-  const values = await cursor.getMany(keys).finally(() => cursor.close());
   const batch = engine.batch();
-  for (const [at, key] of keys.entries()) {
-    const value = values[at];
-    if (value === undefined) batch.delete(key);
-    else batch.put(key, value);
+  for (const key of keys) {
+    const [newest] = await readAll(engine, { start: key, end: keyAfter(key) });
+    if (newest === undefined) batch.delete(key);
+    else batch.put(key, newest.value);
   }
   await batch.write();
   await engine.flush();
