@@ -41,7 +41,7 @@ export async function bootstrapRbac(
       const { namespace } = object.metadata;
       const place = namespace === undefined ? '' : `/namespaces/${namespace}`;
       const path = `${API}${place}/${resource}`;
-      collections.set(path, [...(collections.get(path) ?? []), object]);
+      collections.getOrInsert(path, []).push(object);
     }
   }
   // Concurrently: run in sequence, these hundreds of writes would dominate the first startup.

@@ -62,8 +62,7 @@ export class BackendHealth {
       if (!addresses.includes(address)) this.#silences.delete(address);
     }
     for (const address of addresses) {
-      const silence = this.#silences.get(address) ?? { ticks: 0, hungTicks: 0 };
-      this.#silences.set(address, silence);
+      const silence = this.#silences.getOrInsert(address, { ticks: 0, hungTicks: 0 });
       silence.ticks += 1;
       if (silence.ticks % PROBE_TICKS === 2) this.#actions.probe(address);
     }

@@ -37,8 +37,7 @@ export class CrdVersions {
     if (isCrd(this.#scope, pair.key)) this.#planned.set(fromUtf8(pair.key), definitionOf(pair));
     const stored = this.#storedVersionOf(pair);
     if (stored === undefined) return;
-    const versions = this.#used.get(stored.crd) ?? new Set();
-    this.#used.set(stored.crd, versions.add(stored.version));
+    this.#used.getOrInsertComputed(stored.crd, () => new Set()).add(stored.version);
   }
 
   /** A CRD that is absent, encrypted or forbidden to the user contradicts nothing. */

@@ -54,9 +54,7 @@ export function judgeWith(options: JudgeOptions): (old: Version) => Promise<Judg
   const namespaces = new Map<string, Promise<boolean>>();
   const isNamespaceTerminating = (key: Uint8Array | undefined): Promise<boolean> | false => {
     if (key === undefined) return false;
-    const answer = namespaces.get(bytesId(key)) ?? isKeyTerminating(key, options);
-    namespaces.set(bytesId(key), answer);
-    return answer;
+    return namespaces.getOrInsertComputed(bytesId(key), () => isKeyTerminating(key, options));
   };
   const lost = (skip: Skip): Judgement => ({ skip, isLoss: true });
   return async (old) => {

@@ -79,11 +79,7 @@ export function listMissing(
 
 function byRevision(deletes: Records['meanwhile']): Map<number, string[]> {
   const groups = new Map<number, string[]>();
-  for (const [id, revision] of deletes) {
-    const ids = groups.get(revision) ?? [];
-    ids.push(id);
-    groups.set(revision, ids);
-  }
+  for (const [id, revision] of deletes) groups.getOrInsert(revision, []).push(id);
   return groups;
 }
 

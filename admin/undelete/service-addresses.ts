@@ -50,7 +50,7 @@ export class ServiceAddresses {
       this.#planned.push({ path, held: this.#heldBy(pair), createRevision });
     } else if (isClaim(this.#scope, pair.key)) path = ownerOf(decoded(pair, claimOfProtobuf));
     if (path === undefined) return;
-    this.#keys.set(path, [...(this.#keys.get(path) ?? []), Uint8Array.from(pair.key)]);
+    this.#keys.getOrInsert(path, []).push(Uint8Array.from(pair.key));
   }
 
   /** Compares with the Services that exist now. Returns the further keys that must be skipped. */

@@ -26,8 +26,7 @@ export function fromLegacy(document: Json | undefined): readonly JsonObject[] | 
   for (const entry of objectsAt(document, 'resources')) {
     const [resource = '', ...rest] = textAt(entry, 'name').split('/');
     const scope = isTrueAt(entry, 'namespaced') ? 'Namespaced' : 'Cluster';
-    const parent = parents.get(resource) ?? { fields: { resource, scope }, subresources: [] };
-    parents.set(resource, parent);
+    const parent = parents.getOrInsert(resource, { fields: { resource, scope }, subresources: [] });
     const fields = { ...entry, responseKind: entry };
     if (rest.length > 0) parent.subresources.push({ ...fields, subresource: rest.join('/') });
     else parent.fields = { ...fields, resource, scope, singularResource: entry['singularName'] };

@@ -64,11 +64,7 @@ export function hasUnnamedItem(set: FieldSet): boolean {
 /** Groups items by name. Items that share a name cannot be distinguished. */
 export function itemsByName(items: readonly NamedItem[]): ReadonlyMap<string, readonly Json[]> {
   const found = new Map<string, Json[]>();
-  for (const { name, item } of items) {
-    const others = found.get(name);
-    if (others === undefined) found.set(name, [item]);
-    else others.push(item);
-  }
+  for (const { name, item } of items) found.getOrInsert(name, []).push(item);
   return found;
 }
 

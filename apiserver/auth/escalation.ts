@@ -50,7 +50,7 @@ export function missingRules(
  */
 export function describeRules(rules: readonly PolicyRule[]): string {
   const verbs = new Map<string, (readonly string[])[]>();
-  for (const rule of rules) pushTo(verbs, describeSubject(rule), rule.verbs);
+  for (const rule of rules) verbs.getOrInsert(describeSubject(rule), []).push(rule.verbs);
   const lines = [...verbs].map(([subject, lists]) => `{${subject}, Verbs:${goList(lists.flat())}}`);
   return lines.sort().join('\n');
 }
@@ -64,15 +64,9 @@ function indexed(rules: readonly PolicyRule[]): ReadonlyMap<string, readonly Pol
   const index = new Map<string, PolicyRule[]>();
   for (const rule of distinct(rules)) {
     const keys = rule.nonResourceURLs.length === 0 ? rule.resources : ['', ...rule.resources];
-    for (const key of new Set(keys)) pushTo(index, key, rule);
+    for (const key of new Set(keys)) index.getOrInsert(key, []).push(rule);
   }
   return index;
-}
-
-function pushTo<T>(lists: Map<string, T[]>, key: string, value: T): void {
-  const known = lists.get(key);
-  if (known === undefined) lists.set(key, [value]);
-  else known.push(value);
 }
 
 function patternsFor(resource: string): readonly string[] {

@@ -45,8 +45,7 @@ export class RbacPolicy {
     const binding = bindingOf(object);
     this.#bindings.set(path, binding);
     for (const [key, subject] of subjectsOf(binding)) {
-      const bindings = this.#bySubject.get(key) ?? new Map<Binding, Subject>();
-      this.#bySubject.set(key, bindings.set(binding, subject));
+      this.#bySubject.getOrInsertComputed(key, () => new Map()).set(binding, subject);
     }
   }
 

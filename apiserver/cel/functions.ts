@@ -49,9 +49,7 @@ function byName(...libraries: readonly Partial<Library>[]): ReadonlyMap<string, 
   const overloads = new Map<string, Overload[]>();
   for (const [text, run] of libraries.flatMap((library) => Object.entries(library))) {
     const signature = parseSignature(text);
-    const found = overloads.get(signature.name) ?? [];
-    found.push({ ...signature, run });
-    overloads.set(signature.name, found);
+    overloads.getOrInsert(signature.name, []).push({ ...signature, run });
   }
   return overloads;
 }

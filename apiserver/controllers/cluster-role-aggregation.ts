@@ -54,9 +54,10 @@ function aggregatedRules(role: ClusterRole, roles: readonly ClusterRole[]): read
 const knownRules = new WeakMap<ClusterRole, ReadonlyMap<string, PolicyRule>>();
 
 function rulesByText(role: ClusterRole): ReadonlyMap<string, PolicyRule> {
-  const rules = knownRules.get(role) ?? new Map(role.rules?.map((it) => [canonicalJson(it), it]));
-  knownRules.set(role, rules);
-  return rules;
+  return knownRules.getOrInsertComputed(
+    role,
+    () => new Map(role.rules?.map((it) => [canonicalJson(it), it])),
+  );
 }
 
 /** Whether an aggregated role selects another. */

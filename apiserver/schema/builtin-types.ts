@@ -162,9 +162,9 @@ function typesOf(
     openapi: file.openapi,
     definition: (name) => loadSchemas().definitions[name],
     typeOfDefinition: (name) => {
-      const type = byDefinition.get(name) ?? struct(name.split('.').slice(-3).join('.'));
-      byDefinition.set(name, type);
-      return type;
+      return byDefinition.getOrInsertComputed(name, () =>
+        struct(name.split('.').slice(-3).join('.')),
+      );
     },
     typeOfKind: (typeMeta) => {
       const name = typeNameOf(loadMessages(), typeMeta);

@@ -170,7 +170,8 @@ class Merger {
       return others.map((item) => this.#cleaned(item, element));
     }
     const identityOf = byKey(key);
-    const merged = groupedBy(original, identityOf);
+    // Indexed by identity, so that merging long lists does not block the event loop.
+    const merged = Map.groupBy(original, identityOf);
     const named = new Set<string>();
     for (const item of maps) {
       if (item[key] === undefined) throw new PatchMistake(missingKey(item, key));
@@ -233,18 +234,6 @@ class Merger {
 function byKey(key: string): ItemIdentity {
   return (item) =>
     isJsonObject(item) ? `=${canonicalJson(item[key] ?? null)}` : canonicalJson(item);
-}
-
-/** Indexes items by identity, so that merging long lists does not block the event loop. */
-function groupedBy(items: readonly Json[], identityOf: ItemIdentity): Map<string, Json[]> {
-  const groups = new Map<string, Json[]>();
-  for (const item of items) {
-    const identity = identityOf(item);
-    const same = groups.get(identity);
-    if (same === undefined) groups.set(identity, [item]);
-    else same.push(item);
-  }
-  return groups;
 }
 
 function asMap(item: Json): JsonObject {

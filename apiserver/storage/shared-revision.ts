@@ -16,10 +16,8 @@ export function followedBy(event: StorageWatchEvent, next: StorageWatchEvent): S
   const { object } = event;
   const isShared = object.resourceVersion === next.object.resourceVersion;
   if (!isShared || !(object instanceof EncodedObject)) return event;
-  const shown = earlier.get(event) ?? {
+  return earlier.getOrInsertComputed(event, () => ({
     kind: 'deleted',
     object: object.withRevision((object.revision - 1) as Revision),
-  };
-  earlier.set(event, shown);
-  return shown;
+  }));
 }

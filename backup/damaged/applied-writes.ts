@@ -65,9 +65,7 @@ export class AppliedWrites {
     for (const step of stepsOf(command)) {
       if ('target' in step || step.kind !== 'put') continue;
       const id = idOf(step);
-      const places = this.#places.get(id) ?? [];
-      places.push(place);
-      this.#places.set(id, places);
+      this.#places.getOrInsert(id, []).push(place);
     }
   }
 }

@@ -35,8 +35,7 @@ function fileFinder(path: string): FileFinder {
 export function functionsOf(scripts: readonly Profiler.ScriptCoverage[]): FunctionCalls[] {
   return scripts.flatMap(({ url, functions }) => {
     const path = url.replace('file://', '');
-    const fileAt = finders.get(path) ?? fileFinder(path);
-    finders.set(path, fileAt);
+    const fileAt = finders.getOrInsertComputed(path, () => fileFinder(path));
     return functions.flatMap(({ functionName, ranges: [whole] }) => {
       if (whole === undefined || whole.count === 0) return [];
       const file = fileAt(whole.startOffset) ?? path;

@@ -58,8 +58,7 @@ export async function benchSizes(
   const columns = new Map<string, Map<string, string>>();
   for (const size of options.sizes) {
     for (const subject of subjects.filter(({ name }) => options.sides.test(name))) {
-      const column = columns.get(subject.name) ?? new Map<string, string>();
-      columns.set(subject.name, column);
+      const column = columns.getOrInsertComputed(subject.name, () => new Map());
       for await (const [title, value] of measure(subject, size, options)) {
         const row = `${MILLIONS.test(size) ? `${size} keys` : `${size} GB`}: ${title}`;
         console.log(`${subject.name}, ${row}: ${value}`);

@@ -148,9 +148,7 @@ class Walk implements Survey {
       this.#reject('shared or resizable memory');
     }
     if (length === 0) return;
-    const ranges = this.#ranges.get(buffer) ?? [];
-    ranges.push({ start, end: start + length });
-    this.#ranges.set(buffer, ranges);
+    this.#ranges.getOrInsert(buffer, []).push({ start, end: start + length });
   }
 
   /** The name of its built-in class, 'none' without a prototype, or else undefined. */

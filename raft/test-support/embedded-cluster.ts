@@ -60,8 +60,7 @@ export class EmbeddedCluster {
   async start(name: string, variant: EmbeddedVariant = {}): Promise<EmbeddedLife> {
     const { simulator, disks, founders } = this;
     const process = simulator.process(name);
-    const disk = disks.get(name) ?? new SimDisk(simulator, name);
-    disks.set(name, disk);
+    const disk = disks.getOrInsertComputed(name, () => new SimDisk(simulator, name));
     const state = { items: [], applies: 0, snapshots: 0 };
     const opening = EmbeddedMember.open({
       clusterId: '00000000000000c1',

@@ -215,9 +215,7 @@ class LeaseCopies {
 
   /** The ID of the copy; undefined if the lease has ended, and its keys with it. */
   copyOf(leaseId: string): Promise<string | undefined> {
-    const copy = this.#copies.get(leaseId) ?? this.#grant(leaseId);
-    this.#copies.set(leaseId, copy);
-    return copy;
+    return this.#copies.getOrInsertComputed(leaseId, () => this.#grant(leaseId));
   }
 
   async #grant(leaseId: string): Promise<string | undefined> {

@@ -46,8 +46,7 @@ export async function digestOf(
   for await (const page of pagesOf(kv, range, revision)) {
     for (const pair of page) {
       const resource = resourceOf(pair.key, range);
-      const found = sums.get(resource) ?? { count: 0, sum: emptyHash128() };
-      sums.set(resource, found);
+      const found = sums.getOrInsertComputed(resource, () => ({ count: 0, sum: emptyHash128() }));
       found.count += 1;
       addHash128(found.sum, hashOf(pair));
     }

@@ -271,11 +271,9 @@ export class Trials {
   #runWithoutUnseenSteps({ unseenSteps }: Plan): Promise<Recording> {
     const { scenario, pool } = this.#options;
     const steps = scenario.steps.filter(({ number }) => !unseenSteps.includes(number));
-    const reference =
-      this.#references.get(unseenSteps.join()) ??
-      pool.use('check', (run) => run({ scenario: { ...scenario, steps } }));
-    this.#references.set(unseenSteps.join(), reference);
-    return reference;
+    return this.#references.getOrInsertComputed(unseenSteps.join(), () =>
+      pool.use('check', (run) => run({ scenario: { ...scenario, steps } })),
+    );
   }
 }
 

@@ -26,8 +26,7 @@ export function markShippedFiles(): void {
   const folders = new Map<string, Set<string>>();
   for (const file of shippedFiles()) {
     for (let path = file; dirname(path) !== '.'; path = dirname(path)) {
-      const names = folders.get(dirname(path)) ?? new Set<string>();
-      folders.set(dirname(path), names.add(basename(path)));
+      folders.getOrInsertComputed(dirname(path), () => new Set()).add(basename(path));
     }
   }
   for (const [folder, names] of folders) {

@@ -92,9 +92,9 @@ class TypeExtractor implements TypeTable {
   }
 
   #source(path: string): SourcePackage {
-    const source = this.#sources.get(path) ?? readGoPackage(directoryOf(this.#root, path));
-    this.#sources.set(path, source);
-    return source;
+    return this.#sources.getOrInsertComputed(path, () =>
+      readGoPackage(directoryOf(this.#root, path)),
+    );
   }
 
   #type(path: string, name: string): TableType {

@@ -44,8 +44,7 @@ export function workloadsOf(
   const groups = new Map<StoredObject, { owners: StoredObject[]; pods: Pod[] }>();
   for (const object of [...owners, ...pods]) {
     const root = rootOf(object);
-    const group = groups.get(root) ?? { owners: [], pods: [] };
-    groups.set(root, group);
+    const group = groups.getOrInsert(root, { owners: [], pods: [] });
     if (object.kind === 'Pod') group.pods.push(object as Pod);
     else group.owners.push(object);
   }

@@ -31,7 +31,7 @@ export function logsAnnotation(
   const idsByText = new Map<string, Set<string>>();
   const keep = (id: string | undefined, text = stored.get(id ?? '')): void => {
     if (id === undefined || text === undefined) return;
-    idsByText.set(text, (idsByText.get(text) ?? new Set<string>()).add(id));
+    idsByText.getOrInsertComputed(text, () => new Set()).add(id);
   };
   for (const { rule, status } of containers) {
     const known = containerStatusOf(pod, status.name);

@@ -141,8 +141,7 @@ class NodeLifecycle {
     if (awaitsRemoval(pod)) return this.#finishRemoval(pod);
     const isDeleted = pod.metadata.deletionTimestamp !== undefined;
     if (pod.spec.nodeName === undefined) return isDeleted ? this.#collectUnbound(pod) : undefined;
-    const timers = this.#timers.get(key) ?? { uid: pod.metadata.uid };
-    this.#timers.set(key, timers);
+    const timers = this.#timers.getOrInsert(key, { uid: pod.metadata.uid });
     const node = this.#nodes.get(pod.spec.nodeName);
     if (node === undefined) return this.#collectOrphan(pod, pod.spec.nodeName, timers);
     delete timers.orphanedMs;

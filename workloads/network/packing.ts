@@ -64,12 +64,11 @@ function merge(entries: readonly SliceContent[]): SliceContent[] {
   const groups = new Map<string, SliceContent & { endpoints: Endpoint[] }>();
   for (const entry of entries) {
     const shape = shapeOf(entry);
-    const group = groups.get(shape) ?? {
+    const group = groups.getOrInsertComputed(shape, () => ({
       ...entry,
       ports: inSliceOrder(entry.ports),
       endpoints: [] as Endpoint[],
-    };
-    groups.set(shape, group);
+    }));
     group.endpoints.push(...entry.endpoints);
   }
   return [...groups.values()];

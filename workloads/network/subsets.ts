@@ -45,8 +45,7 @@ function groupByPorts(backends: readonly Backend[]): Group[] {
   for (const backend of backends) {
     for (const port of backend.ports) {
       const key = `${port.name} ${port.port}`;
-      const group = byPort.get(key) ?? { ports: [port], members: [] };
-      byPort.set(key, group);
+      const group = byPort.getOrInsert(key, { ports: [port], members: [] });
       group.members.push(backend);
     }
   }

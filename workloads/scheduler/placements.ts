@@ -53,8 +53,7 @@ export class Placements {
     this.delete(key);
     const placement = placementOf(pod, node, version);
     this.#pods.set(key, placement);
-    const peers = this.#byPriority.get(placement.priority) ?? new Set();
-    this.#byPriority.set(placement.priority, peers.add(key));
+    this.#byPriority.getOrInsertComputed(placement.priority, () => new Set()).add(key);
     this.counts.add(placement);
     this.#total(placement, 1);
     return true;

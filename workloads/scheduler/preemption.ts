@@ -35,12 +35,7 @@ export function choosePreemption(
   { pods, budgets }: Candidates,
 ): Preemption | undefined {
   if (pod.spec.preemptionPolicy === 'Never' || pods.length === 0) return undefined;
-  const byNode = new Map<string | undefined, Pod[]>();
-  for (const each of pods) {
-    const others = byNode.get(each.spec.nodeName);
-    if (others === undefined) byNode.set(each.spec.nodeName, [each]);
-    else others.push(each);
-  }
+  const byNode = Map.groupBy(pods, (each) => each.spec.nodeName);
   const isUnresolvable = unresolvableFor(pod, view);
   const on = (node: Node | undefined): Preemption | undefined => {
     if (node === undefined || isUnresolvable(node)) return undefined;

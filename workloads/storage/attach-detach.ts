@@ -123,8 +123,7 @@ class AttachDetach {
     const isOutOfService = node?.spec.taints?.some(({ key }) => key === OUT_OF_SERVICE) === true;
     if (node === undefined || !hasFailed(node) || isOutOfService) return 0;
     const nowMs = this.#context.clock.wallMs();
-    const sinceMs = this.#unneededMs.get(metadata.uid) ?? nowMs;
-    this.#unneededMs.set(metadata.uid, sinceMs);
+    const sinceMs = this.#unneededMs.getOrInsert(metadata.uid, nowMs);
     return sinceMs + FORCE_DETACH_MS - nowMs;
   }
 
@@ -164,9 +163,7 @@ class AttachDetach {
     for (const pod of this.#attachments.podsOf(volume).toSorted((a, b) => rank(a) - rank(b))) {
       const node = this.#nodes.get(pod.spec.nodeName ?? '');
       if (node === undefined || !isSimulated(node) || hasStopped(pod)) continue;
-      const pods = byNode.get(nameOf(node)) ?? [];
-      pods.push(pod);
-      byNode.set(nameOf(node), pods);
+      byNode.getOrInsert(nameOf(node), []).push(pod);
     }
     return byNode;
   }

@@ -16,7 +16,7 @@ export class AuditAnnotations {
   /** Different values of one key are joined. */
   add(key: string, value: string): void {
     const cut = Buffer.from(value).subarray(0, VALUE_BYTES_MAX).toString();
-    this.#values.set(key, (this.#values.get(key) ?? new Set<string>()).add(cut));
+    this.#values.getOrInsertComputed(key, () => new Set()).add(cut);
   }
 
   /** Kubernetes records only the first violation of a write. */

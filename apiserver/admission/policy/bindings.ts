@@ -110,15 +110,7 @@ type BindingIndex = ReadonlyMap<string, readonly KubernetesObject[]>;
 const indexes = new WeakMap<readonly KubernetesObject[], BindingIndex>();
 
 function indexByPolicy(bindings: readonly KubernetesObject[]): BindingIndex {
-  const known = indexes.get(bindings);
-  if (known !== undefined) return known;
-  const index = new Map<string, KubernetesObject[]>();
-  for (const binding of bindings) {
-    const name = textAt(binding, 'spec', 'policyName');
-    const others = index.get(name) ?? [];
-    others.push(binding);
-    index.set(name, others);
-  }
-  indexes.set(bindings, index);
-  return index;
+  return indexes.getOrInsertComputed(bindings, () =>
+    Map.groupBy(bindings, (binding) => textAt(binding, 'spec', 'policyName')),
+  );
 }

@@ -49,9 +49,7 @@ export class Unifier {
     return types.map((type) => {
       if (type.of.length > 0) return { ...type, of: this.instantiate(type.of, letters) };
       if (type.name.length > 1) return type;
-      const variable = letters.get(type.name) ?? this.newVariable();
-      letters.set(type.name, variable);
-      return variable;
+      return letters.getOrInsertComputed(type.name, () => this.newVariable());
     });
   }
 

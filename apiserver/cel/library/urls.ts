@@ -24,9 +24,7 @@ function queryOf({ query }: Url): CelMap {
     const end = pair.includes('=') ? pair.indexOf('=') : pair.length;
     const name = unescaped(pair.slice(0, end));
     const value = unescaped(pair.slice(end + 1));
-    const others = values.get(name);
-    if (others === undefined) values.set(name, [value]);
-    else others.push(value);
+    values.getOrInsert(name, []).push(value);
   }
   return mapOf([...values]);
 }

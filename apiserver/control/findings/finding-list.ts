@@ -13,8 +13,7 @@ export class FindingList {
 
   /** Adds a finding, or replaces the same one unless that has a higher count. */
   report(key: string, finding: Finding): void {
-    const findings = this.#byKind.get(finding.kind) ?? new Map<string, Finding>();
-    this.#byKind.set(finding.kind, findings);
+    const findings = this.#byKind.getOrInsertComputed(finding.kind, () => new Map());
     const known = findings.get(key);
     if (known === undefined && findings.size >= FINDINGS_PER_KIND_MAX) {
       this.#truncated.add(finding.kind);

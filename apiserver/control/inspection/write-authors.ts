@@ -75,7 +75,7 @@ export class WriteAuthors {
     for (const entry of this.#entries) {
       if (entry?.isRemoval !== true) continue;
       const [resource = '', path = ''] = entry.text.split(SEPARATOR);
-      paths.set(resource, (paths.get(resource) ?? new Set<string>()).add(path));
+      paths.getOrInsertComputed(resource, () => new Set()).add(path);
     }
     return paths;
   }

@@ -16,8 +16,7 @@ export class Lanes {
 
   /** Waits for a place in a lane. The caller frees it by calling the result once. */
   async enter(name: string): Promise<() => void> {
-    const lane = this.#lanes.get(name) ?? { running: 0, waiting: [] };
-    this.#lanes.set(name, lane);
+    const lane = this.#lanes.getOrInsert(name, { running: 0, waiting: [] });
     if (lane.running < this.#width) lane.running++;
     else await new Promise<void>((resolve) => lane.waiting.push(resolve));
     return () => {

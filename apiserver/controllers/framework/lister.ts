@@ -114,7 +114,7 @@ function controllerValues(object: StoredObject): readonly string[] {
 }
 
 function insert<T>({ entries }: Index<T>, value: string, key: string, object: T): void {
-  entries.set(value, (entries.get(value) ?? new Map<string, T>()).set(key, object));
+  entries.getOrInsertComputed(value, () => new Map()).set(key, object);
 }
 
 function remove<T>({ entries }: Index<T>, value: string, key: string): void {

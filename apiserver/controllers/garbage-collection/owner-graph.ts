@@ -147,11 +147,11 @@ export class OwnerGraph {
   }
 
   #ownerOf(uid: string): Owner {
-    const known = this.#owners.get(uid);
-    if (known !== undefined) return known;
-    const owner: Owner = { dependents: new Set(), checks: new Map(), gone: undefined };
-    this.#owners.set(uid, owner);
-    return owner;
+    return this.#owners.getOrInsertComputed(uid, () => ({
+      dependents: new Set(),
+      checks: new Map(),
+      gone: undefined,
+    }));
   }
 }
 

@@ -20,8 +20,7 @@ const known = new WeakMap<ResourceDefinition, Partial<Record<Role, Type>>>();
 
 /** Returns the type that objects of a resource have as `object` or as `params`. */
 export function typeOfKind(resource: ResourceDefinition, role: Role, types: BuiltinTypes): Type {
-  const byRole = known.get(resource) ?? {};
-  known.set(resource, byRole);
+  const byRole = known.getOrInsert(resource, {});
   const schema: StructuralSchema = resource.custom
     ? { ...resource.custom.schema, type: 'object', 'x-kubernetes-embedded-resource': true }
     : { $ref: types.schemaName(resource) ?? '' };

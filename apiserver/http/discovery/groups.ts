@@ -37,10 +37,7 @@ export function servedGroups(
   type Version = ServedVersion & { readonly resources: ResourceDefinition[] };
   const byName = new Map<string, Map<string, Version>>();
   const put = (group: string, served: Version): void => {
-    byName.set(
-      group,
-      (byName.get(group) ?? new Map<string, Version>()).set(served.version, served),
-    );
+    byName.getOrInsertComputed(group, () => new Map()).set(served.version, served);
   };
   for (const resource of resources) {
     const known = byName.get(resource.group)?.get(resource.version);

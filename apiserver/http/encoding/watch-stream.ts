@@ -64,13 +64,10 @@ const sharedFrames = new WeakMap<ResourceDefinition, Map<string, RecentFrames>>(
 
 /** The frame cache shared by all watches with these options. */
 function framesOf({ resource, form, includeObject, encoding }: FrameOptions): RecentFrames {
-  const ofResource = sharedFrames.get(resource.definition) ?? new Map<string, RecentFrames>();
-  sharedFrames.set(resource.definition, ofResource);
+  const ofResource = sharedFrames.getOrInsertComputed(resource.definition, () => new Map());
   const shape = form.kind === 'object' ? [] : [form.kind, form.version, includeObject];
   const look = [encoding, ...shape].join();
-  const known = ofResource.get(look) ?? new RecentFrames();
-  ofResource.set(look, known);
-  return known;
+  return ofResource.getOrInsertComputed(look, () => new RecentFrames());
 }
 
 /**

@@ -69,9 +69,7 @@ export class FlowMetrics {
   /** The meter of a schema, whose series are exposed from now on. */
   meter(level: string, schema: string): SchemaMeter {
     const key = `${level}/${schema}`;
-    const meter = this.#meters.get(key) ?? this.#newMeter([level, schema]);
-    this.#meters.set(key, meter);
-    return meter;
+    return this.#meters.getOrInsertComputed(key, () => this.#newMeter([level, schema]));
   }
 
   #newMeter(labels: SchemaMeter['labels']): SchemaMeter {

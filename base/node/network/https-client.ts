@@ -81,9 +81,9 @@ export class NodeHttpsClient implements HttpsClient {
       return await send(request, pool);
     } catch (error) {
       if (systemCode(error) !== 'DEPTH_ZERO_SELF_SIGNED_CERT') throw error;
-      const cas =
-        this.#parsedAuthorities.get(pool) ?? this.#authoritiesOf(request.trust).flatMap(parsed);
-      this.#parsedAuthorities.set(pool, cas);
+      const cas = this.#parsedAuthorities.getOrInsertComputed(pool, () =>
+        this.#authoritiesOf(request.trust).flatMap(parsed),
+      );
       const leaf = await fetchSelfIssued(request, cas);
       if (leaf === undefined) throw error;
       this.#selfIssued.set(pool, leaf);

@@ -122,7 +122,7 @@ export function causesOf({ body }: Pick<NormalResponse, 'body'>): ReadonlyMap<st
   const causes = new Map<string, Set<string>>();
   for (const cause of objectsAt(body, 'details', 'causes')) {
     const key = `${textAt(cause, 'field')} ${textAt(cause, 'reason').replace('FieldValue', '')}`;
-    causes.set(key, (causes.get(key) ?? new Set<string>()).add(textAt(cause, 'message')));
+    causes.getOrInsertComputed(key, () => new Set()).add(textAt(cause, 'message'));
   }
   return new Map([...causes].map(([key, messages]) => [key, [...messages].sort().join(' | ')]));
 }

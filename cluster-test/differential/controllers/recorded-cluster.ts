@@ -107,9 +107,9 @@ export class RecordedCluster {
       const event = JSON.parse(line) as { type: Change['type']; object: KubernetesObject };
       const object = asStored(kind, event.object);
       const namespace = object.metadata.namespace ?? this.#namespaceOf(object);
-      const changes = this.#changes.get(namespace) ?? [];
-      changes.push({ revision: Number(object.metadata.resourceVersion), type: event.type, object });
-      this.#changes.set(namespace, changes);
+      this.#changes
+        .getOrInsert(namespace, [])
+        .push({ revision: Number(object.metadata.resourceVersion), type: event.type, object });
       // Kubernetes repeats the Event of a waiting object at each resync or retry.
       const topic = `${namespace} ${textAt(object, 'reason')}`;
       const isRepetition = kind === kinds.EVENTS && this.#eventTopics.has(topic);

@@ -90,7 +90,7 @@ function shownPairs({ keyValues, more }: RangeResult, { selection }: ReadRange):
   const groups = new Map<string, KeyValue[]>();
   for (const pair of keyValues) {
     const rank = rankOf(pair);
-    groups.set(rank, [...(groups.get(rank) ?? []), pair]);
+    groups.getOrInsert(rank, []).push(pair);
   }
   const last = more ? keyValues.at(-1) : undefined;
   return [...groups].flatMap(([rank, pairs]) =>

@@ -111,8 +111,7 @@ t.test('the lock survives a killed leader, and its fence rejects a late write', 
       printed += result.stdout;
       continue;
     }
-    const program = programs.get(terminal) ?? startProgram(t, project, command);
-    programs.set(terminal, program);
+    const program = programs.getOrInsertComputed(terminal, () => startProgram(t, project, command));
     if (command === '# press Enter') program.stdin.write('\n');
     for (const line of shown) t.equal((await program.lines.next()).value, line, line);
     if (command === '# press Enter') t.strictSame(await program.exit, [0, null]);

@@ -48,8 +48,8 @@ export class LeaseCheck {
 
   see(record: LeaseRecord | PulseRecord): void {
     if (record.kind === 'pulse') this.#pulses.push(record);
-    else if (record.action === 'revoke') append(this.#revokes, record.leaseId, record);
-    else append(this.#grants, record.key, record);
+    else if (record.action === 'revoke') this.#revokes.getOrInsert(record.leaseId, []).push(record);
+    else this.#grants.getOrInsert(record.key, []).push(record);
     if (record.kind === 'lease' && record.action === 'set') {
       this.#valuesTtlMs = Math.max(this.#valuesTtlMs, record.ttlMs + ROUNDING_MS);
     }
@@ -181,10 +181,6 @@ export class LeaseCheck {
     const put = this.#timeline.after(key, 0);
     return put === undefined ? undefined : this.#timeline.after(key, put.revision);
   }
-}
-
-function append(lists: Map<string, LeaseRecord[]>, name: string, record: LeaseRecord): void {
-  if (lists.get(name)?.push(record) === undefined) lists.set(name, [record]);
 }
 
 function nameOf({ leaseId, key }: LeaseRecord): string {

@@ -21,9 +21,7 @@ export function checkLocks(records: readonly LockRecord[], breaches: Breaches): 
   const locks = new Map<string, LockRecord[]>();
   for (const record of records) {
     if (record.outcome === 'refused') continue;
-    const calls = locks.get(record.lock);
-    if (calls === undefined) locks.set(record.lock, [record]);
-    else calls.push(record);
+    locks.getOrInsert(record.lock, []).push(record);
   }
   for (const calls of locks.values()) {
     const wrong = firstImpossible(calls);

@@ -203,9 +203,7 @@ export class LogObserver {
   }
 
   #disk(id: string): DiskLog {
-    let disk = this.#disks.get(id);
-    if (disk === undefined) this.#disks.set(id, (disk = new DiskLog()));
-    return disk;
+    return this.#disks.getOrInsertComputed(id, () => new DiskLog());
   }
 
   #entry(id: string, disk: DiskLog, { index, term, kind, crc, length }: SeenRecord): void {

@@ -136,9 +136,7 @@ function replay({ events, isLockKey }: History, problems: string[]): Timeline {
       if (byValue.has(value)) problems.push(`watch: the write of ${value} took effect twice`);
       if (isLockKey?.(key) !== true) byValue.set(value, event);
     }
-    const list = steps.get(key) ?? [];
-    list.push({ revision, state: kind === 'put' ? state : undefined });
-    steps.set(key, list);
+    steps.getOrInsert(key, []).push({ revision, state: kind === 'put' ? state : undefined });
   }
   return { steps, byValue, events: byPlace };
 }

@@ -108,9 +108,7 @@ export class Timeline {
     }
     this.#byKey.set(key, [step]);
     const folder = key.slice(0, key.lastIndexOf('/') + 1);
-    const keys = this.#byFolder.get(folder);
-    if (keys === undefined) this.#byFolder.set(folder, [key]);
-    else keys.push(key);
+    this.#byFolder.getOrInsert(folder, []).push(key);
   }
 }
 

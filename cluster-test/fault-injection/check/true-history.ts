@@ -45,9 +45,7 @@ export class TrueHistory {
     this.#digests.set(revision, digest);
     this.#byRevision.set(revision, events);
     for (const { key, state } of events) {
-      const steps = this.#keys.get(key) ?? [];
-      steps.push({ revision, state });
-      this.#keys.set(key, steps);
+      this.#keys.getOrInsert(key, []).push({ revision, state });
     }
   }
 

@@ -123,9 +123,7 @@ export class WriteCheck {
   #keepOpen(record: WriteRecord, known: Known): void {
     for (const change of record.changes) {
       const id = idOf(change);
-      const others = this.#open.get(id);
-      if (others === undefined) this.#open.set(id, [{ record, change, known }]);
-      else others.push({ record, change, known });
+      this.#open.getOrInsert(id, []).push({ record, change, known });
     }
   }
 

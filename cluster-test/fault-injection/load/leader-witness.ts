@@ -23,8 +23,7 @@ export function leaderFinder(
 ): () => Promise<Leader | undefined> {
   const clients = new Map<string, KvClient>();
   const ask = async (replica: string): Promise<Leader> => {
-    const kv = clients.get(replica) ?? connect(replica);
-    clients.set(replica, kv);
+    const kv = clients.getOrInsertComputed(replica, () => connect(replica));
     const term = await termLedBy(kv);
     if (term === 0) throw new Error(`${replica} does not lead`);
     return { kv, term };

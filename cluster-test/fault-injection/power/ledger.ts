@@ -119,9 +119,7 @@ function byPrefix(found: readonly Stored[]): ReadonlyMap<string, readonly Stored
   const batches = new Map<string, Stored[]>();
   for (const stored of found) {
     const prefix = stored.key.slice(0, stored.key.lastIndexOf('/') + 1);
-    const keys = batches.get(prefix) ?? [];
-    keys.push(stored);
-    batches.set(prefix, keys);
+    batches.getOrInsert(prefix, []).push(stored);
   }
   return batches;
 }

@@ -105,8 +105,6 @@ export class UnappliedLeases {
   #add(leaseId: string, change: LeaseChange): void {
     assert(change.index >= (this.#order.at(-1)?.index ?? 0), 'changes are in the order of the log');
     this.#order.push({ index: change.index, leaseId });
-    const changes = this.#changes.get(leaseId);
-    if (changes === undefined) this.#changes.set(leaseId, [change]);
-    else changes.push(change);
+    this.#changes.getOrInsert(leaseId, []).push(change);
   }
 }

@@ -82,9 +82,10 @@ export class ClusterLog {
     }
     const unreachable: string[] = [];
     for (const { id, address, isConnected, reason = 'no response to heartbeats' } of peers) {
-      const outage =
-        this.#peers.get(id) ?? new Outage(this.#logger, 'peer is unreachable', 'peer is reachable');
-      this.#peers.set(id, outage);
+      const outage = this.#peers.getOrInsertComputed(
+        id,
+        () => new Outage(this.#logger, 'peer is unreachable', 'peer is reachable'),
+      );
       const peer = this.#nameOf(id, list);
       const isDown = !isConnected || isSilent(id, list);
       outage.update(nowMs, isDown, { peer, address, ...(isDown && { reason }) });

@@ -38,13 +38,11 @@ export class Passwords {
    */
   isRight(password: string, hash: string): Promise<boolean> {
     const key = `${hash} ${password}`;
-    const check =
-      this.#checks.get(key) ??
+    return this.#checks.getOrInsertComputed(key, () =>
       this.#inTurn(() => this.#credentials.isPassword(password, hash)).finally(() => {
         this.#checks.delete(key);
-      });
-    this.#checks.set(key, check);
-    return check;
+      }),
+    );
   }
 
   async #inTurn<T>(work: () => Promise<T>): Promise<T> {

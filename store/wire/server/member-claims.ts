@@ -121,8 +121,10 @@ export class MemberClaims {
   }
 
   #hold(id: string, rank: number, mode: Mode): void {
-    const key = this.#keys.get(id) ?? { holds: new Map<number, Hold>(), first: rank };
-    this.#keys.set(id, key);
+    const key = this.#keys.getOrInsertComputed(id, () => ({
+      holds: new Map<number, Hold>(),
+      first: rank,
+    }));
     if (key.first !== undefined && rank < key.first) key.first = rank;
     let hold = key.holds.get(rank);
     hold?.cancelLapse?.();

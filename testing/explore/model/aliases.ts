@@ -68,9 +68,7 @@ export class Aliases {
 
   /** Any text in an object. */
   text(text: string): string {
-    const alias = this.#texts.get(text) ?? this.#replaceAll(text);
-    this.#texts.set(text, alias);
-    return alias;
+    return this.#texts.getOrInsertComputed(text, () => this.#replaceAll(text));
   }
 
   #replaceAll(text: string): string {

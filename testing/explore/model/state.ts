@@ -58,9 +58,7 @@ export function stateAfter(changes: readonly ObjectChange[], rules: StateRules):
   const histories = new Map<string, ObjectChange[]>();
   for (const change of changes) {
     if (rules.isLeftOut(objectOf(change))) continue;
-    const history = histories.get(change.key) ?? [];
-    histories.set(change.key, history);
-    history.push(change);
+    histories.getOrInsert(change.key, []).push(change);
   }
   const normalized = (object: KubernetesObject | undefined): readonly JsonObject[] =>
     object === undefined ? [] : [normalize(object, aliases)];

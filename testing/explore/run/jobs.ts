@@ -40,9 +40,7 @@ export class Jobs {
 
   testbedOf(job: number): Promise<Testbed> {
     const { origin, scenario, context } = this.#options;
-    const testbed = this.#testbeds.get(job) ?? Testbed.fork(origin, scenario, context);
-    this.#testbeds.set(job, testbed);
-    return testbed;
+    return this.#testbeds.getOrInsertComputed(job, () => Testbed.fork(origin, scenario, context));
   }
 
   runnerOf(job: number, onIdle: (isIdle: boolean) => void): RunScenario {

@@ -79,8 +79,7 @@ export class DiskModel {
   /** All of `synced` is durable. */
   constructor(synced: Tree = new Map()) {
     for (const [path, { inode: number, mode, bytes }] of synced) {
-      const inode = this.#byNumber.get(number) ?? this.#newInode(mode, bytes);
-      this.#byNumber.set(number, inode);
+      const inode = this.#byNumber.getOrInsertComputed(number, () => this.#newInode(mode, bytes));
       const { directory, name } = this.#nameOf(path);
       directory.entries.set(name, inode);
       directory.syncedEntries.set(name, inode);

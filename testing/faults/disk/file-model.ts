@@ -120,7 +120,7 @@ export class FileModel {
         const end = (page + 1) * pageBytes;
         const part = bytes.subarray(at - offset, end - offset);
         const write = { kind: 'write', offset: at, bytes: part } as const;
-        pages.set(page, [...(pages.get(page) ?? []), write]);
+        pages.getOrInsert(page, []).push(write);
         resize(write);
         at = end;
       }

@@ -53,10 +53,10 @@ export class ReplicaDisks {
     if (this.obstacle !== undefined || this.#detached.has(replica)) return {};
     this.#attempt(replica, (disk) => disk.settle());
     const records = join(this.#directory, `${replica}.journal`);
-    const disk =
-      this.#disks.get(replica) ??
-      new VolatileDisk({ root, records, library: this.#library, troubled: 'state' });
-    this.#disks.set(replica, disk);
+    const disk = this.#disks.getOrInsertComputed(
+      replica,
+      () => new VolatileDisk({ root, records, library: this.#library, troubled: 'state' }),
+    );
     return disk.environment;
   }
 

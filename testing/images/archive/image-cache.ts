@@ -127,11 +127,10 @@ export function markUsed(root: string): boolean {
 
 /** The owners and modes that the layers gave, parents first. */
 export function readOwners(image: Pick<LoadedImage, 'root'>): readonly Ownership[] {
-  const owners =
-    ownersByImage.get(image) ??
-    (JSON.parse(fs.readFileSync(join(image.root, OWNERS), 'utf8')) as Ownership[]);
-  ownersByImage.set(image, owners);
-  return owners;
+  return ownersByImage.getOrInsertComputed(
+    image,
+    () => JSON.parse(fs.readFileSync(join(image.root, OWNERS), 'utf8')) as Ownership[],
+  );
 }
 
 function cacheOf({ env = process.env }: CallerOptions): string {

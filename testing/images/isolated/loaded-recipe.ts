@@ -104,10 +104,10 @@ export async function loadedRecipe(image: LoadedImage, parts: RecipeParts): Prom
 }
 
 function entriesOf(image: LoadedImage): ReadonlyMap<string, Ownership> {
-  const entries =
-    entriesByImage.get(image) ?? new Map(readOwners(image).map((each) => [each.path, each]));
-  entriesByImage.set(image, entries);
-  return entries;
+  return entriesByImage.getOrInsertComputed(
+    image,
+    () => new Map(readOwners(image).map((each) => [each.path, each])),
+  );
 }
 
 /** Throws with the cause if the command is a `blocked` file. bubblewrap would not name it. */

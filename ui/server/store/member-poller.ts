@@ -49,8 +49,7 @@ export class MemberPoller implements MemberSource {
       const direct = given.find(isOwn);
       if (direct !== undefined) return memberOf(name, direct);
       if (address === '') return { name, address, reachable: false, reason: 'no client URL' };
-      const asking = asked.get(address) ?? this.#ask(address);
-      asked.set(address, asking);
+      const asking = asked.getOrInsertComputed(address, () => this.#ask(address));
       const response = await asking;
       if (isOwn(response) || !response.reachable) return memberOf(name, response);
       return { name, address, reachable: false, reason: 'another member has this address' };
@@ -67,8 +66,7 @@ export class MemberPoller implements MemberSource {
     if (this.#isClosed) return { address, reachable: false, reason: 'closed' };
     const { network } = this.#access;
     const options = { ...ASKING, network, clock: this.#clock, address };
-    const questions = this.#connections.get(address) ?? new Questions(options);
-    this.#connections.set(address, questions);
+    const questions = this.#connections.getOrInsertComputed(address, () => new Questions(options));
     try {
       const { status } = await questions.ask({ kind: 'status' }, 'status');
       const isOurs =

@@ -51,8 +51,7 @@ export class ImagePulls {
   begin(container: SimulatedContainer, restartCount: number): void {
     const { pod, spec, process: view } = container;
     const { wanted = [], attempt: before } = view?.pulls ?? {};
-    const pulls = this.#pulls.get(pod.metadata.uid) ?? new Map<string, Pull>();
-    this.#pulls.set(pod.metadata.uid, pulls);
+    const pulls = this.#pulls.getOrInsertComputed(pod.metadata.uid, () => new Map());
     pulls.get(spec.name)?.cancel();
     const { signal, end } = childSignal(this.#context.signal);
     const pull: Pull = {

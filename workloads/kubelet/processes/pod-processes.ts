@@ -112,12 +112,11 @@ export class PodProcesses {
   async #start(container: SimulatedContainer, restartCount: number): Promise<void> {
     const { context, onChange } = this.#parts;
     const { spec } = container;
-    const history = this.containers.get(spec.name) ?? {
+    const history = this.containers.getOrInsert(spec.name, {
       runs: [],
       exitCount: 0,
       problem: undefined,
-    };
-    this.containers.set(spec.name, history);
+    });
     const [latest] = history.runs;
     const standby = latest?.holderUid === undefined ? undefined : latest;
     const log = standby?.log ?? new RunLog(context.clock, this.#parts.endedLogs);

@@ -25,7 +25,7 @@ export function describeDifferences(results: readonly ReadResult[]): readonly st
     const shape = pair.map((line) => line.replace(/(["']).*\1|\$\d+|\S*\/.*/g, '').slice(0, 70));
     const key = JSON.stringify([servers, shape]);
     const example = `${describeRead(read)}\n    line ${at}, ${servers}: ${pair.join('\n    real: ')}`;
-    groups.set(key, [...(groups.get(key) ?? []), example]);
+    groups.getOrInsert(key, []).push(example);
   }
   return [...groups.values()].map((examples) => {
     const shortest = examples.sort((a, b) => a.length - b.length).slice(0, EXAMPLES_MAX);

@@ -61,11 +61,9 @@ const FIXED_FIELDS = /^(apiVersion|kind|metadata|metadata\.name|globalDefault) /
 const fieldChanges = new WeakMap<JsonObject, readonly NamedMutation[]>();
 
 function changesOfFields(manifest: JsonObject): readonly NamedMutation[] {
-  const changes =
-    fieldChanges.get(manifest) ??
-    mutationsOf(manifest).filter(({ name }) => KEPT_LABELS.test(name) && !FIXED_FIELDS.test(name));
-  fieldChanges.set(manifest, changes);
-  return changes;
+  return fieldChanges.getOrInsertComputed(manifest, () =>
+    mutationsOf(manifest).filter(({ name }) => KEPT_LABELS.test(name) && !FIXED_FIELDS.test(name)),
+  );
 }
 
 /** One change, mostly of the part that the subresource writes. */

@@ -53,8 +53,7 @@ export function generateSequences(
     const target = order[index % order.length] as Target;
     const turn = Math.floor(index / order.length) % TURNS;
     const key = `${target.name} ${turn}`;
-    const manifest = manifests.get(key) ?? manifestOf(target, turn);
-    manifests.set(key, manifest);
+    const manifest = manifests.getOrInsertComputed(key, () => manifestOf(target, turn));
     return {
       name: `${target.name}: ${seed}/${index}`,
       target,

@@ -73,9 +73,9 @@ export class ObservedServer implements Server {
   /** The log of a collection's events. Its watch starts at the first call. */
   eventsOf(collectionPath: string): Promise<EventLog> {
     const path = collectionPath.replace('/namespaces/$NS', '');
-    const log = this.#eventLogs.get(path) ?? new EventLog(this.connection, path).start();
-    this.#eventLogs.set(path, log);
-    return log;
+    return this.#eventLogs.getOrInsertComputed(path, () =>
+      new EventLog(this.connection, path).start(),
+    );
   }
 
   async close(): Promise<void> {

@@ -20,9 +20,7 @@ export function describeDifferences(
   for (const result of results) {
     for (const finding of findingsOf(result).filter(isUnexplained)) {
       const key = `${groupKey(finding)}${shapeOf(finding)}`;
-      const group = groups.get(key) ?? [];
-      groups.set(key, group);
-      group.push({ result, finding });
+      groups.getOrInsert(key, []).push({ result, finding });
     }
   }
   return [...groups]
@@ -65,8 +63,7 @@ export function countStates(
   for (const { reached, comparedSteps } of results) {
     for (const each of reached.slice(0, comparedSteps).filter((text) => text !== '')) {
       const [state = '', code] = each.split(' ');
-      const count = counts.get(state) ?? { accepted: 0, rejected: 0 };
-      counts.set(state, count);
+      const count = counts.getOrInsert(state, { accepted: 0, rejected: 0 });
       count[Number(code) < 400 ? 'accepted' : 'rejected'] += 1;
     }
   }

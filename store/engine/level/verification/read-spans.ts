@@ -10,13 +10,7 @@ export interface ReadSpan {
 
 /** The tables of each level in key order. None may be of level 0, whose tables overlap. */
 export function inLevels(tables: Iterable<LevelTable>): LevelTable[][] {
-  const levels = new Map<number, LevelTable[]>();
-  for (const table of [...tables].sort(byKeys)) {
-    const level = levels.get(table.level) ?? [];
-    level.push(table);
-    levels.set(table.level, level);
-  }
-  return [...levels.values()];
+  return [...Map.groupBy([...tables].sort(byKeys), ({ level }) => level).values()];
 }
 
 /**

@@ -180,8 +180,7 @@ export class UnverifiedTables {
 
   #check(table: LevelTable): Promise<void> {
     if (!this.#pending.has(table)) return Promise.resolve();
-    const check = this.#running.get(table) ?? this.#read(table);
-    this.#running.set(table, check);
+    const check = this.#running.getOrInsertComputed(table, () => this.#read(table));
     return check.finally(() => this.#running.delete(table));
   }
 

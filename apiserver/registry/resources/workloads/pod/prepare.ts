@@ -147,12 +147,8 @@ export function preparePodStatus(
   context: StrategyContext,
 ): KubernetesObject {
   // Conditions of one type pair up in order.
-  const oldConditions = new Map<string, Json[]>();
-  for (const condition of listAt(old, 'status', 'conditions').toReversed()) {
-    const type = textAt(condition, 'type');
-    if (!oldConditions.has(type)) oldConditions.set(type, []);
-    oldConditions.get(type)?.push(condition);
-  }
+  const lastFirst = listAt(old, 'status', 'conditions').toReversed();
+  const oldConditions = Map.groupBy(lastFirst, (condition) => textAt(condition, 'type'));
   const status = all(
     keeping('qosClass', old['status']),
     keeping('observedGeneration', old['status']),

@@ -32,9 +32,5 @@ export function perOptions(build: (options: PodOptions) => Check): (options: Pod
 
 function memoized<Key extends object, Value>(build: (key: Key) => Value): (key: Key) => Value {
   const built = new WeakMap<Key, Value>();
-  return (key) => {
-    const value = built.get(key) ?? build(key);
-    built.set(key, value);
-    return value;
-  };
+  return (key) => built.getOrInsertComputed(key, build);
 }
