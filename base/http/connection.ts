@@ -2,9 +2,9 @@
  * A `node:http2` server session on a socket from a shared port. Node implements the protocol; this
  * adds the limits it lacks: held headers, reset and SETTINGS floods, and clients that never close.
  *
- * Node sends all queued frames before it resets a stream. Inside nghttp2's read callbacks, that can
- * free the stream being read and corrupt the heap. Ticks and promises run inside those callbacks
- * too, so every reset waits for `setImmediate`.
+ * Node sends all queued frames before it resets a stream. Early releases of Node.js 26 do so even
+ * inside nghttp2's read callbacks, which can free the stream being read and corrupt the heap. Ticks
+ * and promises run inside those callbacks too, so every reset waits for `setImmediate`.
  */
 /* eslint-disable no-restricted-globals -- leaves nghttp2's callbacks */
 import {
@@ -87,7 +87,8 @@ export class Http2Connection {
     this.#lastActiveMs = options.clock.monotonicMs();
     const session = containWith(performServerHandshake(socket, sessionOptions(options)), socket);
     this.#session = session;
-    // After its own `close`, which a client's GOAWAY also calls, Node resets new streams at once.
+    // After its own `close`, which a client's GOAWAY also calls, Node resets new streams inside
+    // those callbacks. Node.js 26.0 then uses freed memory; 26.15 does not.
     this.#closeSession = session.close.bind(session);
     // Requests that arrived before that GOAWAY are handed over in ticks, which must come first.
     session.close = () => process.nextTick(() => this.close());

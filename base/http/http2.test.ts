@@ -301,6 +301,19 @@ t.test('a request that crosses a GOAWAY is not served, and does not crash Node',
   }
 });
 
+t.test("Node does not close a session while it reads the client's GOAWAY", async (t) => {
+  const socket = connect(await startEcho(t), '127.0.0.1');
+  t.teardown(() => socket.destroy());
+  const goAway = frame(FRAME.goAway, 0, 0, '00'.repeat(8));
+  socket.write(Buffer.concat([PREFACE, open(), goAway, request(GET, 3)]));
+  const { promise: lastStreamId, resolve } = Promise.withResolvers<number>();
+  const parse = frameParser(({ type, payload }) => {
+    if (type === FRAME.goAway) resolve(payload.readUInt32BE());
+  });
+  socket.on('data', parse);
+  t.equal(await lastStreamId, 3, 'the request behind it was read first');
+});
+
 t.test('an HPACK bomb is not served', async (t) => {
   // One field of 1 KiB enters the table, and is then repeated at one byte each.
   const bomb = `4001617f8107${'62'.repeat(1_024)}${'be'.repeat(100)}`;

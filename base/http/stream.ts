@@ -47,7 +47,7 @@ const SEPARATE_CHUNKS_MAX = 32;
  * (RFC 9113 8.1). curl loses a response that arrives together with the reset.
  */
 const DISCARD_MS = 1_000;
-/** Options of `respond`. Node.js would add a missing `endStream` to a copy, slowly before v22. */
+/** Options of `respond`. Node.js would add a missing `endStream` to a copy. */
 const WITH_TRAILERS = { waitForTrailers: true, sendDate: false, endStream: false };
 const WITHOUT_TRAILERS = { waitForTrailers: false, sendDate: true, endStream: false };
 
@@ -300,8 +300,8 @@ function readWholeBody(native: ServerHttp2Stream): Buffer | null {
 }
 
 /**
- * Node destroys a stream as it sends the last frame. When that write then completes, it builds an
- * unused error with a stack trace.
+ * Node destroys a stream as it sends the last frame, before that write completes. The write would
+ * then look cancelled, so its chunks would not be reused, and Node would build an unused error.
  */
 function destroyAfterWrite(this: ServerHttp2Stream, error?: Error): ServerHttp2Stream {
   this.destroy = (Duplex.prototype as ServerHttp2Stream).destroy.bind(this);
