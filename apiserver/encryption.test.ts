@@ -267,14 +267,12 @@ t.test('an invalid configuration is rejected by field, without revealing its sec
     ],
   ];
   for (const [text, message] of table) {
-    t.throws(() => parseEncryptionConfig(text), { message: new RegExp(`^${escaped(message)}`) });
+    t.throws(() => parseEncryptionConfig(text), {
+      message: new RegExp(`^${RegExp.escape(message)}`),
+    });
   }
   t.end();
 });
-
-function escaped(text: string): string {
-  return text.replace(/[[\](){}.*+?^$|\\]/g, '\\$&');
-}
 
 t.test('a value that is not an object is reported, and a missing key is fatal (K81)', async (t) => {
   const encryption = new Encryption(ciphers, parseEncryptionConfig(config('old')));

@@ -167,7 +167,7 @@ t.test('an invalid expression is rejected at compile time, with its position', (
   for (const [expression, text] of cases) {
     t.throws(() => evaluate(expression), {
       name: 'ExpressionError',
-      message: new RegExp(escape(text)),
+      message: new RegExp(RegExp.escape(text)),
     });
   }
   try {
@@ -180,10 +180,6 @@ t.test('an invalid expression is rejected at compile time, with its position', (
   t.throws(() => evaluate('1 +'), { name: 'ExpressionError', message: /^Syntax error/ });
   t.end();
 });
-
-function escape(text: string): string {
-  return text.replace(/[()+]/g, '\\$&');
-}
 
 t.test('an evaluation error gives its reason', (t) => {
   const cases: readonly [string, string][] = [

@@ -1,6 +1,6 @@
 /** `npm run bench -- kubernetes`: `keelson up` beside kube-apiserver on three etcd members. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -72,9 +72,9 @@ export async function benchKubernetes(
 ): Promise<number> {
   if (!printVersions()) return 2;
   const clusters: ApiCluster[] = [];
-  const directory = mkdtempSync(join(tmpdir(), 'keelson-bench-body-'));
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-bench-body-'));
   try {
-    const bodyFile = join(directory, 'body.json');
+    const bodyFile = join(directory.path, 'body.json');
     const body = { ...CONFIG_MAP, metadata: { generateName: 'created-' } };
     writeFileSync(bodyFile, JSON.stringify(body));
     const first: Load = { path: SMALL.path, bodyFile, ...ONE_IN_FLIGHT };
@@ -100,7 +100,6 @@ export async function benchKubernetes(
     for (const name of new Set(parts)) await KUBERNETES_PARTS[name](context);
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.close()));
-    rmSync(directory, { recursive: true, force: true });
   }
   return 0;
 }

@@ -51,7 +51,7 @@ export async function withoutAmbient<T>(
 ): Promise<T> {
   // An ES module that imports `node:process` opens the standard input, which takes further ticks.
   await nextTurn();
-  const undo: (() => void)[] = [];
+  using undo = new DisposableStack();
   for (const { holder, name } of DOORS) {
     const before = Object.getOwnPropertyDescriptor(holder, name);
     const refuse = (): never => {
@@ -59,7 +59,7 @@ export async function withoutAmbient<T>(
       throw new Error(`Cannot use ${name} in a simulation: it is not deterministic`);
     };
     Object.defineProperty(holder, name, { value: refuse, configurable: true, writable: true });
-    undo.push(() => {
+    undo.defer(() => {
       if (before === undefined) Reflect.deleteProperty(holder, name);
       else Object.defineProperty(holder, name, before);
     });
@@ -71,10 +71,6 @@ export async function withoutAmbient<T>(
       return Reflect.construct(target, values) as object;
     },
   });
-  undo.push(() => (globalThis.Date = RealDate));
-  try {
-    return await work();
-  } finally {
-    for (const each of undo) each();
-  }
+  undo.defer(() => (globalThis.Date = RealDate));
+  return await work();
 }

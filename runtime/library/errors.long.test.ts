@@ -66,7 +66,7 @@ async function expectAll<Target>(
   retriable: boolean,
 ): Promise<void> {
   t.ok(DOCUMENTED.includes(filedUnder), `troubleshooting.md has "${filedUnder}"`);
-  const message = new RegExp(filedUnder.replace(/[()]/g, '\\$&').replaceAll('…', '.*'));
+  const message = new RegExp(RegExp.escape(filedUnder).replaceAll('…', '.*'));
   async function theCaller([name, call]: [string, Calls<Target>[string]]): Promise<void> {
     try {
       await call(target);

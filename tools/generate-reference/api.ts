@@ -1,5 +1,5 @@
 /** The pages of the package's exports, which TypeDoc generates from their types and comments. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -46,17 +46,13 @@ export async function apiPages(): Promise<Record<string, string>> {
   const pages = arrangePages(project);
   app.renderer.defineRouter('sections', SectionRouter);
   app.renderer.defineTheme('tables', themeFor(pages));
-  const folder = mkdtempSync(join(tmpdir(), 'keelson-reference-'));
-  try {
-    await app.outputs.writeOutput({ name: 'markdown', path: folder }, project);
-    if (app.logger.hasErrors()) throw new Error('TypeDoc cannot write the pages.');
-    const files = pages.map(({ outline }) => `${outline.name}.md`);
-    return Object.fromEntries(
-      files.map((file) => [file, readFileSync(join(folder, file), 'utf8')]),
-    );
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'keelson-reference-'));
+  await app.outputs.writeOutput({ name: 'markdown', path: folder.path }, project);
+  if (app.logger.hasErrors()) throw new Error('TypeDoc cannot write the pages.');
+  const files = pages.map(({ outline }) => `${outline.name}.md`);
+  return Object.fromEntries(
+    files.map((file) => [file, readFileSync(join(folder.path, file), 'utf8')]),
+  );
 }
 
 /** Only a declaration with a heading has an anchor. */

@@ -1,5 +1,5 @@
 /** The page of all metrics, from what a running replica and API server declare. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mock } from 'node:test';
@@ -28,8 +28,7 @@ export type DeclaredMetrics = Readonly<Record<'replica' | 'apiServer', readonly 
 /** Starts both in this process. A scrape would not show the labels of a metric without samples. */
 export async function declaredMetrics(): Promise<DeclaredMetrics> {
   await using stack = new AsyncDisposableStack();
-  const dataDir = mkdtempSync(join(tmpdir(), 'keelson-metrics-'));
-  stack.defer(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = stack.use(mkdtempDisposableSync(join(tmpdir(), 'keelson-metrics-'))).path;
   const options = { ...LOCAL_DEFAULTS, dataDir, replicas: 1 };
   await (await prepareCluster(options)).close();
   const context = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };

@@ -1,5 +1,5 @@
 /** `kind load`. All Nodes of a cluster share their images. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandError } from '../../../base/failure';
 import { loadArchive } from '../../../testing/images/archive/image-dir';
@@ -32,15 +32,11 @@ export async function loadFromTool(call: Call, image: string): Promise<void> {
     return;
   }
   // If this process is killed, the archive goes with the cluster.
-  const folder = mkdtempSync(join(call.cluster.paths.root, 'saving-'));
-  try {
-    const file = join(folder, 'image.tar');
-    saveImage(image, file, process.env);
-    // A name in an archive cannot have a digest.
-    await loadFile(call, image.includes('@') ? `${image}=${file}` : file);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  using folder = mkdtempDisposableSync(join(call.cluster.paths.root, 'saving-'));
+  const file = join(folder.path, 'image.tar');
+  saveImage(image, file, process.env);
+  // A name in an archive cannot have a digest.
+  await loadFile(call, image.includes('@') ? `${image}=${file}` : file);
 }
 
 async function loadFile({ cluster, say }: Call, source: string): Promise<void> {

@@ -43,7 +43,7 @@ export function normalise(
   managers: ManagerMasking = {},
 ): readonly NormalResponse[] {
   const prefixes = [...sent.matchAll(/"generateName":"([^"]+)"/g)].map(([, prefix = '']) =>
-    prefix.slice(0, 58).replace(/\W/g, '\\$&'),
+    RegExp.escape(prefix.slice(0, 58)),
   );
   const generated = prefixes.map(
     (prefix) => new RegExp(`${prefix}[b-df-hj-np-tv-z2-9]{5}\\b`, 'g'),

@@ -14,38 +14,32 @@ const DEFAULT_CAPABILITIES = `CHOWN DAC_OVERRIDE FSETID FOWNER MKNOD NET_RAW SET
 
 /** Needs root, and the umask 022. */
 export function underRunc(given: Case, layer: Buffer, parent: string): Outcome {
-  const folder = fs.mkdtempSync(join(parent, 'runc-'));
+  using scratch = fs.mkdtempDisposableSync(join(parent, 'runc-'));
+  const folder = scratch.path;
   const { volumes = [], initContainers = [], containers } = given.spec;
-  try {
-    for (const volume of volumes) setUpVolume(volume, given, join(folder, volume.name));
-    makeFolder(join(folder, 'shm'), 0o1777);
-    for (const name of ['hosts', 'resolv.conf']) fs.writeFileSync(join(folder, name), '');
-    let output = '';
-    for (const container of [...initContainers, ...containers]) {
-      const bundle = join(folder, container.name);
-      fs.mkdirSync(join(bundle, 'root'), { recursive: true });
-      execFileSync(
-        'tar',
-        ['-xpC', join(bundle, 'root'), '--numeric-owner', '--xattrs', '--xattrs-include=*'],
-        { input: layer },
-      );
-      fs.writeFileSync(
-        join(bundle, 'config.json'),
-        JSON.stringify(specOf(given, container, folder)),
-      );
-      const words = ['--root', join(folder, 'state'), 'run', '--bundle', bundle, basename(folder)];
-      const { error, status, stdout, stderr } = spawnSync('runc', words, {
-        encoding: 'utf8',
-        timeout: 60_000,
-      });
-      if (error !== undefined) throw error;
-      if (status !== 0) return { failure: stderr, output: stdout, findings: [] };
-      output = stdout;
-    }
-    return { output, findings: [] };
-  } finally {
-    fs.rmSync(folder, { recursive: true });
+  for (const volume of volumes) setUpVolume(volume, given, join(folder, volume.name));
+  makeFolder(join(folder, 'shm'), 0o1777);
+  for (const name of ['hosts', 'resolv.conf']) fs.writeFileSync(join(folder, name), '');
+  let output = '';
+  for (const container of [...initContainers, ...containers]) {
+    const bundle = join(folder, container.name);
+    fs.mkdirSync(join(bundle, 'root'), { recursive: true });
+    execFileSync(
+      'tar',
+      ['-xpC', join(bundle, 'root'), '--numeric-owner', '--xattrs', '--xattrs-include=*'],
+      { input: layer },
+    );
+    fs.writeFileSync(join(bundle, 'config.json'), JSON.stringify(specOf(given, container, folder)));
+    const words = ['--root', join(folder, 'state'), 'run', '--bundle', bundle, basename(folder)];
+    const { error, status, stdout, stderr } = spawnSync('runc', words, {
+      encoding: 'utf8',
+      timeout: 60_000,
+    });
+    if (error !== undefined) throw error;
+    if (status !== 0) return { failure: stderr, output: stdout, findings: [] };
+    output = stdout;
   }
+  return { output, findings: [] };
 }
 
 function makeFolder(path: string, mode: number): void {

@@ -68,7 +68,7 @@ let calls: object = { start: async (given: WorkerStart) => void (calls = await s
 process.on('disconnect', () => process.exit());
 process.on('message', ({ id, name, args }: { id: number; name: string; args: unknown[] }) => {
   const call = Reflect.get(calls, name) as (...all: unknown[]) => unknown;
-  new Promise((resolve) => resolve(call(...args))).then(
+  Promise.try(call, ...args).then(
     (value) => process.send?.({ id, value }),
     (error: unknown) => process.send?.({ id, error: inspect(error) }),
   );

@@ -1,4 +1,5 @@
 /** Renders the demo's screen as lines of text. */
+import { styleText } from 'node:util';
 import type { MemberSighting } from '../harness/time-line';
 import type { Plight } from './member-controls';
 
@@ -22,17 +23,18 @@ export interface DemoView {
   readonly news: readonly string[];
 }
 
-/** Applies a terminal style to text. */
-export type Paint = (style: keyof typeof STYLES, text: string) => string;
+type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan' | 'inverse';
 
-const STYLES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36, inverse: 7 } as const;
+/** Applies a terminal style to text. */
+export type Paint = (style: Style, text: string) => string;
+
 const BARS = ' ▁▂▃▄▅▆▇█';
 /** A gap in writes is shown once it is this long. */
 const SILENCE_MS = 300;
 
 /** Returns a `Paint` that uses ANSI styles, or one that leaves text plain. */
 export function paintFor(hasColors: boolean): Paint {
-  return (style, text) => (hasColors ? `\u001b[${STYLES[style]}m${text}\u001b[0m` : text);
+  return (style, text) => (hasColors ? styleText(style, text, { validateStream: false }) : text);
 }
 
 /** Renders one frame. */

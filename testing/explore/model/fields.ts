@@ -34,8 +34,8 @@ export function plainPath(written: string): string {
 /** Whether `path` is one of the ignored fields, or lies below one. */
 export function isIgnored(path: string, ignored: IgnoredFields): boolean {
   return [...ignored].some((each) => {
-    const escaped = each.replace(/[^\w*]/g, '\\$&').replaceAll('\\[*\\]', '\\[[^\\]]+\\]');
-    return new RegExp(`^${escaped.replaceAll('*', '\\*')}($|[.[])`).test(path);
+    const parts = each.split('[*]').map((part) => RegExp.escape(part));
+    return new RegExp(`^${parts.join('\\[[^\\]]+\\]')}($|[.[])`).test(path);
   });
 }
 

@@ -28,7 +28,7 @@ export class MountPaths {
     const parents = mounts.map(({ target }) => dirname(target)).filter((each) => !statOf(each));
     const paths = [...mounts.map(({ target }) => target), ...parents]
       .sort((a, b) => b.length - a.length)
-      .map((path) => path.replace(/[^\w/]/g, '\\$&'));
+      .map((path) => RegExp.escape(path));
     if (paths.length > 0)
       this.#pattern = new RegExp(`${BEFORE}(?:${paths.join('|')})${AFTER}`, 'g');
   }

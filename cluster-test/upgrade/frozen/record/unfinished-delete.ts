@@ -1,5 +1,5 @@
 /** Tells whether a kill has hit the large delete, from LevelDB's records. */
-import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempDisposableSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Level } from 'level';
@@ -17,9 +17,9 @@ export async function hasUnfinishedDelete({ folder }: Run): Promise<boolean> {
 
 /** Reads a copy, because LevelDB writes whenever it opens. */
 async function lastChangeKind(state: string): Promise<string | undefined> {
-  const copy = mkdtempSync(join(tmpdir(), 'keelson-state-'));
-  cpSync(state, copy, { recursive: true });
-  const level = new Level<Uint8Array, Uint8Array>(copy, {
+  using copy = mkdtempDisposableSync(join(tmpdir(), 'keelson-state-'));
+  cpSync(state, copy.path, { recursive: true });
+  const level = new Level<Uint8Array, Uint8Array>(copy.path, {
     keyEncoding: 'view',
     valueEncoding: 'view',
   });
@@ -30,6 +30,5 @@ async function lastChangeKind(state: string): Promise<string | undefined> {
     return last && decodeChange(state, ...last).kind;
   } finally {
     await level.close();
-    rmSync(copy, { recursive: true });
   }
 }

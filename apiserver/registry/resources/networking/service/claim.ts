@@ -75,11 +75,6 @@ export function heldBy(service: KubernetesObject | undefined): ReadonlySet<strin
   return new Set(values.filter((value) => value !== 'None' && value !== '0' && value !== ''));
 }
 
-/** The values of `some` that `others` lacks. */
-export function without(some: ReadonlySet<string>, others: ReadonlySet<string>): string[] {
-  return [...some].filter((value) => !others.has(value));
-}
-
 /** The path of a claim's Service. Undefined for an IPAddress that belongs to another object. */
 export function ownerOf(claim: KubernetesObject | undefined): string | undefined {
   const parent = objectAt(claim, 'spec', 'parentRef');

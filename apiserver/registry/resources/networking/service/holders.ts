@@ -1,5 +1,4 @@
 /** An index of Services by the cluster IPs and node ports that they hold. */
-import { without } from './claim';
 
 const NOTHING: ReadonlySet<string> = new Set();
 
@@ -16,8 +15,8 @@ export class Holders {
   /** Records what a Service holds. Returns the values that it has gained or lost. */
   set(path: string, held: ReadonlySet<string>): readonly string[] {
     const before = this.#byPath.get(path) ?? NOTHING;
-    const gained = without(held, before);
-    const lost = without(before, held);
+    const gained = [...held.difference(before)];
+    const lost = [...before.difference(held)];
     for (const value of gained) this.#byValue.set(value, [...this.of(value), path]);
     for (const value of lost) {
       const others = this.of(value).filter((each) => each !== path);

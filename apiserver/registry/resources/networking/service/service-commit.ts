@@ -18,7 +18,7 @@ import {
 import { isApiError, timeout } from '../../../../machinery/status';
 import type { CommitResult, KeyWrite } from '../../../../storage';
 import { LostClaim } from '../../../claims';
-import { heldBy, isAddress, isHidden, ownerOf, withHidden, without } from './claim';
+import { heldBy, isAddress, isHidden, ownerOf, withHidden } from './claim';
 import type { ClaimRepair } from './claim-repair';
 import { put, remove, type ClaimState, type ClaimStore, type KeyState } from './claim-store';
 
@@ -57,8 +57,8 @@ export class ServiceCommit {
     this.#write = write;
     const before = heldBy(write.previous);
     const after = heldBy(write.next);
-    this.#taken = new Set(without(after, before));
-    const values = [...this.#taken, ...without(before, after)];
+    this.#taken = after.difference(before);
+    const values = [...this.#taken, ...before.difference(after)];
     this.#values = [...values.filter(isAddress), ...values.filter((value) => !isAddress(value))];
   }
 
