@@ -41,7 +41,7 @@ export type StoreErrorCode = keyof typeof STORE_ERRORS;
 export type StoreError = KeelsonError<StoreErrorCode>;
 
 /** The advice appended to every message about a corrupt state (S7). */
-export const DAMAGED_STATE_REMEDY =
+const DAMAGED_STATE_REMEDY =
   'Nothing was changed. Restart the member to rebuild its state from a peer. In a ' +
   'single-member cluster, stop it, and run keelson repair DIR, which keeps what is readable. ' +
   'Or restore the latest backup (keelson snapshot restore). Run keelson verify for details';
@@ -67,7 +67,7 @@ export function errorAfter(cause: unknown, code: StoreErrorCode, message: string
 }
 
 /** The error for corrupt state files. `what` names the file or record and the defect. */
-export function damagedState(location: string, what: string, cause?: unknown): StoreError {
+export function corrupt(location: string, what: string, cause?: unknown): StoreError {
   return storeError(
     'STORE_CORRUPT',
     `The store in ${location} is corrupt: ${what}. ${DAMAGED_STATE_REMEDY}`,

@@ -3,7 +3,7 @@
  * keys up to its revision even where their records are lost. After it, the gaps show what is.
  */
 import { bytesId, EMPTY_BYTES, keyAfter } from '../../base/encoding/bytes';
-import { readAll, type EngineRange, type KvEngine } from '../../store/engine';
+import { readAll, recordsOf, type EngineRange, type KvEngine } from '../../store/engine';
 import type { KeyValue } from '../../store/kv';
 import {
   changeBounds,
@@ -23,7 +23,6 @@ import {
   type StoredPut,
 } from '../../store/mvcc';
 import type { Collected } from './collect';
-import { recordsOf } from './settle';
 
 const PAGE = { limit: 1_000, bytesMax: 8 * 1024 * 1024 };
 

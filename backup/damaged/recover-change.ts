@@ -10,7 +10,7 @@ import {
   type Hash128,
 } from '../../base/encoding/hash128';
 import type { Entry } from '../../raft';
-import type { KvEngine } from '../../store/engine';
+import { recordsOf, type KvEngine } from '../../store/engine';
 import type { Revision } from '../../store/kv';
 import {
   changeBounds,
@@ -22,7 +22,6 @@ import {
 import { decodeEntry } from '../../store/replica';
 import { stepsOf } from './doubts';
 import type { Rebuilt } from './rebuild-index';
-import { recordsOf } from './settle';
 
 /** The change that gives the keys the hash `expected`, if there is one gap and one such change. */
 export async function recoverChange(

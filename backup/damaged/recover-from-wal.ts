@@ -6,7 +6,7 @@
 import { runSteps } from '../../base/async/steps';
 import { hash128ToHex, type Hash128 } from '../../base/encoding/hash128';
 import { EMPTY_AUTH_TABLE } from '../../store/auth';
-import type { KvEngine } from '../../store/engine';
+import { recordsOf, type KvEngine } from '../../store/engine';
 import { isCorruption } from '../../store/errors';
 import type { Revision } from '../../store/kv';
 import { changeBounds, decodeChange, emptyApplied, initialMemberTable } from '../../store/mvcc';
@@ -17,7 +17,7 @@ import { DEFAULT_TUNING } from '../../store/tuning';
 import type { AppliedWrites } from './applied-writes';
 import type { Collected } from './collect';
 import { addChanges, startIndex, type Gap } from './rebuild-index';
-import { isLive, recordsOf } from './settle';
+import { isLive } from './settle';
 
 /** So many revisions before a gap are looked for in the WAL. */
 const ALIGNED_REVISIONS = 1_000;

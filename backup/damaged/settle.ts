@@ -1,7 +1,7 @@
 /** Turns the records in an engine into a state that opens, and has no history. */
 import { addHash128, emptyHash128 } from '../../base/encoding/hash128';
 import { NO_ID } from '../../base/encoding/hex-id';
-import { chunksOf, type EngineEntry, type EngineRange, type KvEngine } from '../../store/engine';
+import { recordsOf, type EngineEntry, type KvEngine } from '../../store/engine';
 import { STORE_LIMITS } from '../../store/limits';
 import {
   beginJournal,
@@ -118,12 +118,4 @@ export async function sumTables(engine: KvEngine): Promise<TableSums> {
     }
   }
   return sums;
-}
-
-/** The records of a range, one at a time. */
-export async function* recordsOf(
-  engine: KvEngine,
-  range: EngineRange,
-): AsyncGenerator<EngineEntry> {
-  for await (const chunk of chunksOf(engine.iterate(range))) yield* chunk;
 }

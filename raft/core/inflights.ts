@@ -65,11 +65,4 @@ export class Inflights {
       this.#head = 0;
     }
   }
-
-  clear(): void {
-    this.#indexes = [];
-    this.#sizes = [];
-    this.#head = 0;
-    this.#bytes = 0;
-  }
 }

@@ -133,8 +133,6 @@ t.test('inflights are a window by count and by bytes (R29)', (t) => {
   window.add(index(10), 9);
   t.notOk(window.isFull, 'one byte below the limit');
   t.throws(() => window.add(index(10), 0), /in order/);
-  window.clear();
-  t.equal(window.count, 0);
   t.end();
 });
 

@@ -23,7 +23,7 @@ export interface ChangeWriter {
 }
 
 /** LevelDB's skip list and record headers take about this much beside key and value. */
-const CHANGE_OVERHEAD_BYTES = 48;
+export const CHANGE_OVERHEAD_BYTES = 48;
 
 /** A batch that copies no bytes. */
 export class ChangeBatch implements EngineBatch, Changes {

@@ -150,6 +150,14 @@ export async function readAll(engine: KvEngine, range: EngineRange): Promise<Eng
   return entries;
 }
 
+/** Yields the entries of a range one by one, which is slower than {@link chunksOf}. */
+export async function* recordsOf(
+  engine: KvEngine,
+  range: EngineRange,
+): AsyncGenerator<EngineEntry> {
+  for await (const chunk of chunksOf(engine.iterate(range))) yield* chunk;
+}
+
 /** Yields an iterator's chunks, and closes it when the loop ends. */
 export async function* chunksOf(
   iterator: EngineIterator,

@@ -5,6 +5,7 @@
 export {
   chunksOf,
   readAll,
+  recordsOf,
   writeAgain,
   type EngineBatch,
   type EngineEntry,

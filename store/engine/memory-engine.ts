@@ -6,6 +6,7 @@
 import { assert } from '../../base/assert';
 import { compareBytes, copyBytes } from '../../base/encoding/bytes';
 import { OrderedMap } from '../../base/collections/ordered-map';
+import { CHANGE_OVERHEAD_BYTES, type Change } from './change-batch';
 import type {
   EngineBatch,
   EngineEntry,
@@ -16,15 +17,6 @@ import type {
 } from './engine';
 
 type Pairs = OrderedMap<Uint8Array, Uint8Array>;
-
-interface Change {
-  readonly key: Uint8Array;
-  /** Undefined deletes. */
-  readonly value: Uint8Array | undefined;
-}
-
-/** The overhead per change beyond key and value, as in LevelDB's memory table. */
-const CHANGE_OVERHEAD_BYTES = 48;
 
 /** A scan yields after each chunk of this many pairs, so only a long catch-up of a watch does. */
 const PAIRS_PER_TURN = 32;

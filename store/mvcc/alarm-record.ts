@@ -5,7 +5,8 @@
  *   body   nothing
  */
 import type { Alarm, Alarms } from '../alarm';
-import { corrupt, decodeBody, type RecordSink, type RecordWriter } from './checked-record';
+import { corrupt } from '../errors';
+import { decodeBody, type RecordSink, type RecordWriter } from './checked-record';
 import { alarmKey, alarmOfKey, NAMESPACE } from './keyspace';
 
 /** A kind's number in keys is its position here, from 1. etcd uses the same numbers. */

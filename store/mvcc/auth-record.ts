@@ -12,7 +12,8 @@
 import { copyBytes, utf8 } from '../../base/encoding/bytes';
 import { EMPTY_AUTH_TABLE, NameMap } from '../auth';
 import type { AuthTable, Permission, Role, User } from '../auth';
-import { corrupt, decodeBody, RecordWriter, type BodyReader } from './checked-record';
+import { corrupt } from '../errors';
+import { decodeBody, RecordWriter, type BodyReader } from './checked-record';
 import { nameOfAuthKey, NAMESPACE } from './keyspace';
 
 /** An encoded record. */

@@ -6,9 +6,10 @@ import { copyRange, EMPTY_BYTES, ScratchViews } from '../../base/encoding/bytes'
 import { crc32Between } from '../../base/encoding/crc32';
 import { hexIdFromBytes, NO_ID } from '../../base/encoding/hex-id';
 import { PAIR_OVERHEAD_BYTES } from '../answer-size';
+import { corrupt } from '../errors';
 import type { KeyValue, Revision } from '../kv';
 import { KINDS, LAST, type StoredChange, type StoredPut } from './change-record';
-import { BodyReader, corrupt, CRC_BYTES, describeKey, recordCrc } from './checked-record';
+import { BodyReader, CRC_BYTES, describeKey, recordCrc } from './checked-record';
 import { CHANGE_KEY_BYTES, mainOfKey, subOfKey } from './keyspace';
 
 type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };

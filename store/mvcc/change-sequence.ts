@@ -1,7 +1,7 @@
 /** Which changes a state must have, and the check that a scan has missed none of them (S7). */
 import type { ChangeCursor } from './change-cursor';
 import { subsOf, type StoredChange } from './change-record';
-import { corrupt } from './checked-record';
+import { corrupt } from '../errors';
 
 /** The meta records that say where a state's history begins. */
 export interface HistoryStart {

@@ -9,7 +9,7 @@ import { crc32, crc32Between } from '../../base/encoding/crc32';
 import { hexIdFromBytes, NO_ID, writeHexId } from '../../base/encoding/hex-id';
 import { writeU64 } from '../../base/encoding/safe-integer';
 import { VarintReader, writeVarint } from '../../base/encoding/varint';
-import { DAMAGED_STATE_REMEDY, storeError, type StoreError } from '../errors';
+import { corrupt } from '../errors';
 import { CHANGE_KEY_BYTES, NAMESPACE } from './keyspace';
 
 /** The checksum at the end of each value. */
@@ -96,13 +96,6 @@ export class RecordWriter {
     this.reserve(8);
     writeHexId(this.#bytes, this.#end, id);
     this.#end += 8;
-    return this;
-  }
-
-  /** Lets `write` write at most `bytes` bytes itself; it returns the offset after them. */
-  write(bytes: number, write: (target: Uint8Array, offset: number) => number): this {
-    this.reserve(bytes);
-    this.#end = write(this.#bytes, this.#end);
     return this;
   }
 
@@ -210,15 +203,6 @@ export function decodeBody<T>(
     if (!(error instanceof RangeError)) throw error;
     throw corrupt(location, `record ${describeKey(key)} cannot be decoded`, error);
   }
-}
-
-/** The error for a corrupt engine directory. An in-place repair could hide data loss. */
-export function corrupt(location: string, what: string, cause?: unknown): StoreError {
-  return storeError(
-    'STORE_CORRUPT',
-    `The store in ${location} is corrupt: ${what}. ${DAMAGED_STATE_REMEDY}`,
-    cause === undefined ? { details: { location, what } } : { details: { location, what }, cause },
-  );
 }
 
 /** A key for messages: printable characters as they are, the rest in hex. */

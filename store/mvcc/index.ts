@@ -1,9 +1,9 @@
 /** The multi-version keyspace: its records, and the evaluation of commands on them. Pure. */
+export { corrupt } from '../errors';
 export { decodeAlarm } from './alarm-record';
 export { authDifferences, AuthReader, decodeAuth, emptyRoleRecord } from './auth-record';
 export {
   checkedBody,
-  corrupt,
   decodeBody,
   describeKey,
   RecordWriter,

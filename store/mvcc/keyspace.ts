@@ -100,10 +100,7 @@ export function subOfKey(bytes: Uint8Array, at: number): number {
 
 /** `50 u64(leaseId)`. */
 export function leaseKey(leaseId: string): Uint8Array {
-  const key = new Uint8Array(9);
-  key[0] = NAMESPACE.lease;
-  writeHexId(key, 1, leaseId);
-  return key;
+  return idKey(NAMESPACE.lease, leaseId);
 }
 
 /** The id in a lease's key. */
@@ -118,10 +115,7 @@ export function nameOfAuthKey(engineKey: Uint8Array): Uint8Array {
 
 /** `70 u64(memberId)`. */
 export function memberKey(memberId: string): Uint8Array {
-  const key = new Uint8Array(9);
-  key[0] = NAMESPACE.member;
-  writeHexId(key, 1, memberId);
-  return key;
+  return idKey(NAMESPACE.member, memberId);
 }
 
 /** The id in the key of a member, present or removed. */
@@ -167,6 +161,13 @@ function counterKey(namespace: number, counter: number): Uint8Array {
   const key = new Uint8Array(9);
   key[0] = namespace;
   writeU64(key, 1, counter);
+  return key;
+}
+
+function idKey(namespace: number, id: string): Uint8Array {
+  const key = new Uint8Array(9);
+  key[0] = namespace;
+  writeHexId(key, 1, id);
   return key;
 }
 

@@ -7,7 +7,8 @@
  * A period's revision and time are the differences to those of the previous one.
  */
 import type { Period, Timeline } from '../timeline';
-import { corrupt, decodeBody, type RecordSink, type RecordWriter } from './checked-record';
+import { corrupt } from '../errors';
+import { decodeBody, type RecordSink, type RecordWriter } from './checked-record';
 import { NAMESPACE } from './keyspace';
 import { META_KEYS } from './meta';
 

@@ -367,7 +367,6 @@ export function joinParts(options: ReplicaOptions, opened: Opened): Parts {
     health,
     link,
     memberPeers,
-    jobs,
     raising,
     failed,
     fail,

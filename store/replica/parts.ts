@@ -12,7 +12,6 @@ import type { AssembledStore } from './assemble-store';
 import type { Completeness } from './completeness';
 import type { ProposerHealth } from './leader-health';
 import type { LeaderLink } from './leader-link';
-import type { MemberJobs } from './maintenance/member-jobs';
 import type { AuthEvidence } from './membership/auth-evidence';
 import type { AuthHearing } from './membership/auth-hearing';
 import type { AuthSpread } from './membership/auth-spread';
@@ -51,7 +50,6 @@ export interface Parts {
   readonly notePeerRuns: () => void;
   readonly records: MemberRecords;
   readonly figures: () => ReplicaFigures;
-  readonly jobs: MemberJobs;
   readonly raising: RaisingProposer | undefined;
   readonly failed: Promise<never>;
   readonly fail: (error: unknown) => void;

@@ -300,8 +300,8 @@ export class StateStore {
   }
 
   /** Starts an export of the current state, while applies continue. The caller closes it. */
-  export(content: ExportContent = 'whole', isForPeer = content === 'whole'): StateExport {
-    return this.exports.open(content, isForPeer);
+  export(content: ExportContent = 'whole'): StateExport {
+    return this.exports.open(content);
   }
 
   /**

@@ -13,7 +13,7 @@
  */
 import { join } from 'node:path';
 import type { Disk } from '../../../base/ports/disk';
-import { damagedState, storeError } from '../../errors';
+import { corrupt, storeError } from '../../errors';
 import type { OtherFiles } from '../engine-set';
 import { decodePointer, encodePointer, FIRST_GENERATION, POINTER_FILE } from './formats/pointer';
 import { LevelFiles } from './level-files';
@@ -126,8 +126,7 @@ export class StateDirectories {
         { details: { location: this.location } },
       );
     }
-    if (found.length > 0)
-      throw damagedState(this.location, `pointer file ${POINTER_FILE} is missing`);
+    if (found.length > 0) throw corrupt(this.location, `pointer file ${POINTER_FILE} is missing`);
     await this.#writePointer(FIRST_GENERATION);
     return FIRST_GENERATION;
   }

@@ -1,6 +1,6 @@
 /** Translates LevelDB's errors into the store's. */
 import { describeWithCauses } from '../../../base/thrown';
-import { damagedState, storeError, type StoreError } from '../../errors';
+import { corrupt, storeError, type StoreError } from '../../errors';
 
 /** LevelDB reports only the system's text, which differs between C libraries. */
 const SHORTAGES = {
@@ -51,7 +51,7 @@ export function noNewLog(directory: string): Error {
 
 /** Corruption that LevelDB found itself. */
 function damaged(directory: string, reason: string, error: unknown): StoreError {
-  return damagedState(directory, `LevelDB reports corruption: ${reason}`, error);
+  return corrupt(directory, `LevelDB reports corruption: ${reason}`, error);
 }
 
 /** Once a merge has met a block that it cannot read, LevelDB fails every write with that error. */

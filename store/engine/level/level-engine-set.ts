@@ -8,7 +8,7 @@ import { Serial } from '../../../base/async/serial';
 import { abortable } from '../../../base/async/abortable';
 import { delay } from '../../../base/ports/clock';
 import type { Disk } from '../../../base/ports/disk';
-import { damagedState, storeError } from '../../errors';
+import { corrupt, storeError } from '../../errors';
 import { DEFAULT_TUNING, type StoreTuning } from '../../tuning';
 import type { KvEngine } from '../engine';
 import type { IncomingFiles, OutgoingFiles } from '../engine-files';
@@ -90,7 +90,7 @@ export class LevelEngineSet implements EngineSet {
     }
     // Only the first generation may be missing, because its pointer is written first.
     if (this.#pointer !== FIRST_GENERATION && !generations.includes(this.#pointer)) {
-      throw damagedState(this.location, `active directory ${this.#pointer} is missing`);
+      throw corrupt(this.location, `active directory ${this.#pointer} is missing`);
     }
     const { probe } = this.#options;
     const { verifiedFirstBytesMax } = this.#tuning;

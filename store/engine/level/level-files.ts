@@ -7,7 +7,7 @@
  */
 import { bytesId, utf8 } from '../../../base/encoding/bytes';
 import type { Disk, DiskFile } from '../../../base/ports/disk';
-import { damagedState, type StoreError } from '../../errors';
+import { corrupt, type StoreError } from '../../errors';
 import { LevelManifest, type LevelTable } from './formats/manifest';
 import { LevelRecordReader, RECORDS_READ_BYTES, type LevelRecord } from './formats/records';
 import { checkTable, PIECE_BYTES, type ReadAt } from './verification/check-table';
@@ -193,14 +193,14 @@ export class LevelFiles {
 
   /** The error that reports this directory as corrupt. */
   damaged(reason: string): StoreError {
-    return damagedState(this.#options.location, reason);
+    return corrupt(this.#options.location, reason);
   }
 
   /** What to throw for a failed read or check of a file. */
   readFailure(name: string, error: unknown): unknown {
     if (!(error instanceof RangeError) && codeOf(error) !== 'EIO') return error;
     const reason = error instanceof RangeError ? error.message : 'disk read error';
-    return damagedState(this.#options.location, `file ${name}: ${reason}`, error);
+    return corrupt(this.#options.location, `file ${name}: ${reason}`, error);
   }
 
   /** Ignores a missing file: it was merged away, or LevelDB will report it when it opens. */
@@ -239,4 +239,9 @@ function nameOf({ number }: Pick<LevelTable, 'number'>): string {
 /** The system's code of a failed file operation. */
 export function codeOf(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined;
+}
+
+/** The number in the name of a table, a log or a manifest. */
+export function numberOf(name: string): number {
+  return Number(/\d+/.exec(name)?.[0]);
 }

@@ -16,7 +16,6 @@ import { loneShare } from '../../test-support/etcd-member';
 import { KV } from '../proto';
 import {
   errorOfTrailers,
-  formatTimeout,
   GrpcError,
   GrpcServer,
   frameMessage,
@@ -116,9 +115,6 @@ t.test('timeouts have eight digits and a unit', (t) => {
   for (const wrong of ['', '1', 'm', '-1m', '123456789m', '1x']) {
     t.equal(parseTimeoutMs(wrong), undefined, wrong);
   }
-  t.equal(formatTimeout(0.2), '1m');
-  t.equal(formatTimeout(1_500), '1500m');
-  t.equal(formatTimeout(200_000_000), '200000S');
   t.end();
 });
 

@@ -14,5 +14,5 @@ export { CallSignal } from './call-signal';
 export { frameMessage, MessageReader } from './message-frames';
 export { GrpcServer } from './server';
 export { errorOfTrailers, GRPC_CODES, GrpcError, trailersOf, type GrpcErrorCode } from './status';
-export { formatTimeout, parseTimeoutMs } from './timeout';
+export { parseTimeoutMs } from './timeout';
 export { Http1Clients, type StreamedBody, type WebExchange } from './web-exchange';

@@ -8,18 +8,10 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   u: 1e-3,
   n: 1e-6,
 };
-const DIGITS_MAX = 8;
 
 /** Milliseconds; undefined if the text has another form. */
 export function parseTimeoutMs(text: string): number | undefined {
   const found = /^(\d{1,8})([HMSmun])$/.exec(text);
   const unit = UNITS_MS[found?.[2] ?? ''];
   return unit === undefined ? undefined : Number(found?.[1]) * unit;
-}
-
-/** Formats a timeout in milliseconds, or in seconds if that is too long. It rounds up. */
-export function formatTimeout(milliseconds: number): string {
-  const whole = Math.max(1, Math.ceil(milliseconds));
-  if (String(whole).length <= DIGITS_MAX) return `${whole}m`;
-  return `${Math.min(Math.ceil(whole / 1_000), 10 ** DIGITS_MAX - 1)}S`;
 }

@@ -6,7 +6,8 @@ import { keyAfter } from '../../../base/encoding/bytes';
 import { hasCode } from '../../../base/error';
 import { pairBytes, txnAnswerBytes } from '../../answer-size';
 import type { MemoryShare } from '../../client-memory';
-import type { KeyRange, KeyValue, ListResult, Revision, TxnResult } from '../../kv';
+import { asRange } from '../../key-range';
+import type { KeyValue, ListResult, Revision, TxnResult } from '../../kv';
 import { STORE_LIMITS } from '../../limits';
 import { pairPicker, type OnPart, type OnRecord, type PickedPairs } from '../../mvcc';
 import { GrpcError, type Call } from '../grpc';
@@ -277,10 +278,6 @@ function inKeyOrder({ selection = {}, ...operation }: RangeOperation): RangeOper
     ...(maxCreateRevision !== undefined && { maxCreateRevision }),
   };
   return { ...operation, limit: 0, keysOnly: false, selection: bounds };
-}
-
-function asRange(range: RangeOperation['range']): KeyRange {
-  return 'key' in range ? { start: range.key, end: keyAfter(range.key) } : range;
 }
 
 function tooLarge(bytes: number, bytesMax = ANSWER_BYTES_MAX): GrpcError {

@@ -1,6 +1,6 @@
 /** The service `Watch`: any number of watches on one stream. */
-import { keyAfter } from '../../../base/encoding/bytes';
 import { NO_ID } from '../../../base/encoding/hex-id';
+import { asRange } from '../../key-range';
 import type { KeyRange, Revision } from '../../kv';
 import type { Access } from '../access';
 import { onDuplex, type Call, type Implementation, type Receiver } from '../grpc';
@@ -165,6 +165,5 @@ class WatchStream implements Receiver<WatchRequest> {
 
 /** An empty key means the lowest key. */
 function rangeOf({ key, rangeEnd }: Of<typeof WatchCreateRequest>): KeyRange {
-  const range = toKeyRange(key.length === 0 ? FIRST_KEY : key, rangeEnd);
-  return 'key' in range ? { start: range.key, end: keyAfter(range.key) } : range;
+  return asRange(toKeyRange(key.length === 0 ? FIRST_KEY : key, rangeEnd));
 }

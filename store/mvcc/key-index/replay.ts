@@ -2,7 +2,7 @@
 import { plainKey } from '../../../base/encoding/key-text';
 import type { StoredChange, StoredRangeDelete } from '../change-record';
 import { ChangeSequence, cutOf, type HistoryStart } from '../change-sequence';
-import { corrupt } from '../checked-record';
+import { corrupt } from '../../errors';
 import { FIRST_REVISION } from '../meta';
 import { KeyIndex } from './key-index';
 

@@ -6,7 +6,7 @@
  * A failed check is final: the directory is not repaired in place (S7).
  */
 import { mark } from '../../../base/mark';
-import { chunksOf, type EngineEntry, type EngineRange, type KvEngine } from '../../engine';
+import { recordsOf, type KvEngine } from '../../engine';
 import {
   corrupt,
   decodeJournal,
@@ -46,7 +46,7 @@ async function checkJournal(
   const { end } = namespaceBounds(NAMESPACE.journal);
   let lastIndex = flushed.index;
   let { link } = flushed;
-  for await (const { key, value } of entriesOf(engine, { start, end })) {
+  for await (const { key, value } of recordsOf(engine, { start, end })) {
     const record = decodeJournal(location, key, value);
     if (record.firstIndex !== lastIndex + 1) {
       const gap = `${String(lastIndex + 1)} to ${String(record.firstIndex - 1)}`;
@@ -77,8 +77,4 @@ function checkLastFlush(engine: KvEngine, { index, link }: FlushedRecord): void 
   if (value !== undefined && decodeJournal(engine.location, key, value).link === link) return;
   mark('engine gap found at open');
   throw corrupt(engine.location, `durable data up to entry ${String(index)} is missing`);
-}
-
-async function* entriesOf(engine: KvEngine, range: EngineRange): AsyncGenerator<EngineEntry> {
-  for await (const chunk of chunksOf(engine.iterate(range))) yield* chunk;
 }

@@ -22,6 +22,8 @@ export interface OpenExportsOptions extends ScanSource {
 /** Who reads an export. */
 export type ExportReader = 'client' | 'peer' | 'scrub';
 
+const READERS = { whole: 'peer', backup: 'client', retained: 'scrub' } as const;
+
 /** Starts exports, and knows which are open. */
 export class OpenExports {
   /** The batch that is being written, which the engine may show before it is published. */
@@ -34,7 +36,7 @@ export class OpenExports {
   }
 
   /** Exports the current state. The caller closes the result. */
-  open(content: ExportContent, isForPeer: boolean): StateExport {
+  open(content: ExportContent): StateExport {
     const source = this.#options;
     const { clusterId, index, views, published } = source;
     const view = views.acquire(content === 'retained' ? 'retained' : 'compact');
@@ -48,7 +50,7 @@ export class OpenExports {
     const tables = this.#iterateTables(content);
     const each = new StateExport({ source, view, tables, meta, keysHash, onClosed });
     each.estimatedBytes = index.liveBytes + index.history.bytesFrom(view.pinnedRevision);
-    this.#open.set(each, content === 'retained' ? 'scrub' : isForPeer ? 'peer' : 'client');
+    this.#open.set(each, READERS[content]);
     return each;
   }
 

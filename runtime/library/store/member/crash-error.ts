@@ -1,6 +1,6 @@
 /** What a program is told when the helper of its member ends unasked. */
 import type { HelperEnding } from '../../../../base/node/process/offload/contract';
-import { damagedState, finalError } from '../../../../store/errors';
+import { corrupt, finalError } from '../../../../store/errors';
 
 /** How LevelDB aborts: at one of its assertions, or at an exception, as for an absurd length. */
 const LEVEL_ABORT = /leveldb|terminat(e called|ing due to)/;
@@ -13,7 +13,7 @@ export function crashError(directory: string, { error, signal, output = '' }: He
   if (signal === 'SIGBUS' || signal === 'SIGSEGV' || isLevelAbort) {
     const what = `its member has ended with ${signal}, as LevelDB does at a damaged block`;
     const doubt = 'A lack of memory can do that too, so first check it with keelson verify';
-    return damagedState(directory, `${what}. ${doubt}`, error);
+    return corrupt(directory, `${what}. ${doubt}`, error);
   }
   return finalError('STORE_STOPPED', error.message, error);
 }

@@ -1,7 +1,7 @@
 /** The file that names the directory in use of an engine set: `<generation> <crc32 in hex>\n`. */
 import { bytesId, utf8 } from '../../../../base/encoding/bytes';
 import { crc32 } from '../../../../base/encoding/crc32';
-import { damagedState } from '../../../errors';
+import { corrupt } from '../../../errors';
 
 /** The name of the pointer file. */
 export const POINTER_FILE = 'CURRENT-STATE';
@@ -24,7 +24,7 @@ export function decodePointer(location: string, bytes: Uint8Array): number {
   const generation = Number(text.split(' ')[0]);
   const isWhole = Number.isSafeInteger(generation) && generation >= FIRST_GENERATION;
   if (!isWhole || text !== bytesId(encodePointer(generation))) {
-    throw damagedState(location, `checksum mismatch in pointer file ${POINTER_FILE}`);
+    throw corrupt(location, `checksum mismatch in pointer file ${POINTER_FILE}`);
   }
   return generation;
 }

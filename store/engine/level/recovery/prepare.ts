@@ -3,7 +3,7 @@ import { Level } from 'level';
 import type { Clock } from '../../../../base/ports/clock';
 import type { HeldPath } from '../../../../base/ports/disk';
 import { nullLogger, type Logger } from '../../../../base/ports/logger';
-import { damagedState, isCorruption, storeError } from '../../../errors';
+import { corrupt, isCorruption, storeError } from '../../../errors';
 import { openError } from '../errors';
 import { codeOf, type LevelFiles } from '../level-files';
 import type { LevelTable } from '../formats/manifest';
@@ -70,7 +70,7 @@ export async function prepareLevelFiles(options: PrepareOptions): Promise<Prepar
     prepared = { split: splitKeys(tables.values()), unverified };
   }
   const signal = await options.probe?.(path);
-  if (signal !== undefined) throw damagedState(directory, `reading it ends LevelDB with ${signal}`);
+  if (signal !== undefined) throw corrupt(directory, `reading it ends LevelDB with ${signal}`);
   return prepared;
 }
 

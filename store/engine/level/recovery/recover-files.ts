@@ -15,7 +15,7 @@
 import { viewOf } from '../../../../base/encoding/bytes';
 import { hasCode } from '../../../../base/error';
 import type { Logger } from '../../../../base/ports/logger';
-import { fileName, type LevelFiles } from '../level-files';
+import { fileName, numberOf, type LevelFiles } from '../level-files';
 import { LevelManifest, type LevelTable } from '../formats/manifest';
 import type { LevelRecord } from '../formats/records';
 
@@ -195,8 +195,4 @@ async function cutFile(
 /** The names that match, in the order of their file numbers. */
 function numbered(names: readonly string[], pattern: RegExp): string[] {
   return names.filter((name) => pattern.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
-}
-
-function numberOf(name: string): number {
-  return Number(/\d+/.exec(name)?.[0]);
 }

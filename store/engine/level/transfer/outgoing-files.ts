@@ -9,7 +9,7 @@ import type { Disk } from '../../../../base/ports/disk';
 import { storeError } from '../../../errors';
 import type { EngineFile, OutgoingFiles } from '../../engine-files';
 import type { BetweenApplies } from '../../engine-set';
-import { codeOf, fileName, type LevelFiles } from '../level-files';
+import { codeOf, fileName, numberOf, type LevelFiles } from '../level-files';
 import { linkUnsynced } from '../recovery/link-files';
 import { RestatedManifest } from '../formats/manifest';
 
@@ -151,8 +151,4 @@ export class OutgoingLevelFiles implements OutgoingFiles {
 
 function tablesOf({ tables }: RestatedManifest): EngineFile[] {
   return [...tables.values()].map(({ number, size }) => ({ kind: 'table', number, size }));
-}
-
-function numberOf(name: string): number {
-  return Number(/\d+/.exec(name)?.[0]);
 }
