@@ -9,7 +9,6 @@ import { KUBERNETES_PARTS } from './kubernetes/kubernetes';
 import { MIXED_PARTS } from './mixed/mixed';
 import { NODES_PARTS } from './nodes/nodes';
 import { OPERATOR_PARTS } from './operators/operators';
-import { OVERLOAD_PARTS } from './overload/overload';
 import { SIZES_PARTS } from './sizes/sizes';
 import { UPDATES_PARTS } from './updates/updates';
 import { GROWTH_PARTS } from './meter/growth/parts';
@@ -17,47 +16,40 @@ import { WORK_PARTS } from './meter/subjects';
 
 /** Every benchmark and flag. */
 export const USAGE = `\
-Usage: npm run bench -- etcd [--only PART,...] [--seconds N] [--members N]
-                             [--beside BUILD]... [--node PATH]...
+Usage: npm run bench -- etcd [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
        npm run bench -- updates [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
-                                [--node PATH]...
        npm run bench -- mixed [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
-                              [--node PATH]... [--rows REGEXP]
-       npm run bench -- overload [--only PART,...] [--seconds N] [--members N] [--beside BUILD]...
-                                 [--node PATH]...
+                              [--rows REGEXP]
+       npm run bench -- overload [--seconds N] [--members N] [--beside BUILD]...
        npm run bench -- work [--only PART,...] [--beside BUILD]... [--in-flight N] [--functions]
        npm run bench -- work --growth [--only PART,...] [--rows REGEXP] [--beside BUILD]...
                              [--seconds N]
-       npm run bench -- backup [--gib N] [--beside BUILD]... [--node PATH]...
-       npm run bench -- catch-up [--only PART,...] [--gib N] [--seconds N] [--puts N]
-                                 [--beside BUILD]... [--node PATH]...
-       npm run bench -- sizes [--only PART,...] [--sizes SIZE,...] [--sides PATTERN] [--dir DIR]
-                              [--beside BUILD]... [--node PATH]...
-       npm run bench -- chores [--only PART,...] [--gib N] [--members N] [--sides PATTERN]
-                               [--seconds N] [--settle N] [--leases N] [--dir DIR]
-                               [--beside BUILD]... [--node PATH]...
-       npm run bench -- quiet [--seconds N] [--fs NAME] [--beside BUILD]...
-       npm run bench -- kubernetes [--only PART,...] [--seconds N] [--node PATH]...
-       npm run bench -- builds --beside BUILD... [--only PART,...] [--rounds N] [--node PATH]...
-       npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N]
-                              [--interval N] [--events N] [--failover] [--faults N] [--share N]
-                              [--beside BUILD]... [--node PATH]...
+       npm run bench -- backup [--gib N] [--value-bytes N] [--beside BUILD]...
+       npm run bench -- catch-up [--only PART,...] [--gib N] [--seconds N] [--beside BUILD]...
+       npm run bench -- sizes [--only PART,...] [--sizes SIZE,...] [--dir DIR] [--beside BUILD]...
+       npm run bench -- chores [--only PART,...] [--gib N] [--members N] [--dir DIR]
+                               [--beside BUILD]...
+       npm run bench -- quiet [--seconds N] [--beside BUILD]...
+       npm run bench -- kubernetes [--only PART,...] [--seconds N]
+       npm run bench -- builds --beside BUILD... [--only PART,...] [--rounds N]
+       npm run bench -- nodes [--only PART,...] [--nodes N] [--pods N] [--seconds N] [--events N]
+                              [--failover] [--share N] [--beside BUILD]...
        npm run bench -- failover [--only PART,...] [--tries N]
        npm run bench -- operators [--only PART,...]
        npm run bench -- library [--rounds N] [--beside BUILD]...
-       npm run bench -- testing [--node PATH]...
-       npm run bench -- page [--only NAME,...] [--skip NAME,...] [--dir DIR]
+       npm run bench -- testing
+       npm run bench -- page [--only NAME,...] [--skip NAME,...] [--dir DIR] [--dry-run]
 
   etcd    three replicas beside three etcd members (from PATH), both over etcd's gRPC API;
           in the part requests, also over keelson's own protocol; the last needs kube-apiserver
           and h2load; parts: ${Object.keys(ETCD_PARTS).join(', ')}
-  updates  keelson etcd beside etcd (from PATH) at the work that Kubernetes gives them; the last
-          needs kube-apiserver; parts: ${Object.keys(UPDATES_PARTS).join(', ')}
+  updates  keelson etcd beside etcd (from PATH) at the work that Kubernetes gives them;
+          parts: ${Object.keys(UPDATES_PARTS).join(', ')}
   mixed   each kind of read on an idle store and beside writes, on quiet and on busy cores,
           beside etcd (from PATH); the last part needs kube-apiserver;
           parts: ${Object.keys(MIXED_PARTS).join(', ')}
   overload  acknowledged puts against the offered load, up to ten times the capacity, beside
-          etcd (from PATH); parts: ${Object.keys(OVERLOAD_PARTS).join(', ')}
+          etcd (from PATH)
   work    calls, promises, trips through the event loop, bytes, full collections and, with Linux's
           perf, system calls, syncs and instructions of one request in each process;
           parts: ${Object.keys(WORK_PARTS).join(', ')}
@@ -70,7 +62,7 @@ Usage: npm run bench -- etcd [--only PART,...] [--seconds N] [--members N]
   sizes   one member of each size, beside etcd (from PATH);
           parts: ${Object.keys(SIZES_PARTS).join(', ')}
   chores  the longest wait of another client's put and get during each chore, beside etcd (from
-          PATH); one member is filled and copied, unless --only names fill;
+          PATH); one member is filled and copied;
           parts: ${Object.keys(CHORES_PARTS).join(', ')}
   quiet   the bytes that reach the disk for five small updates a second: one member, three and
           openStore, beside etcd (from PATH); needs Linux, and root for loop devices
@@ -87,13 +79,13 @@ Usage: npm run bench -- etcd [--only PART,...] [--seconds N] [--members N]
   library  keelson/store from its tarball beside @deno/kv, better-sqlite3 and lmdb, which npm
           installs into a temporary folder
   testing  startKeelson() beside the same: start, creates, reset, fork and memory
-  page    runs the commands of docs/performance.md, or those that begin with a NAME, and writes
-          their tables into it; delete an output in .cache/performance/ to measure it again
+  page    runs the commands of docs/reference/benchmarks.md, and writes their tables into it;
+          a NAME is a command's number or its first words; a second run of the same commit
+          continues the first, so delete an output in .cache/performance/ to measure it again
 
   --only PART   these parts (default: all)
   --rows REGEXP  only the rows of mixed that match, such as "quiet: get$" or "busy: pages",
                 or of work --growth, such as "^CRDs: change"
-  --node PATH   run keelson's servers on this Node.js; repeat it to compare several
   --beside BUILD  also measure the last release (${LAST_RELEASE}), a later git revision, or the
                 folder of a built checkout
   --rounds N    how often each build is measured (default 5)
@@ -101,28 +93,19 @@ Usage: npm run bench -- etcd [--only PART,...] [--seconds N] [--members N]
   --functions   list the calls of each function, and count nothing else
   --seconds N   how long each load is measured (default 5, 15 for overload, 20 for nodes,
                 0.4 for mixed, 300 for quiet); for catch-up, how long the outage lasts (default 60);
-                for chores, how long the time after a start is watched (default 60);
                 for work --growth, the deadline of a row at one size (default 120)
-  --settle N    how many seconds a chore's background work is awaited at most (default 60)
   --nodes N     how many Nodes send the load (default 5000)
   --pods N      how many Pods they share (default 15000)
-  --interval N  seconds between a Node's renewals (default 10)
   --events N    add a flood of Events, with N creates in flight
   --failover    kill and pause keelson's processes under that load, while a real
                 kube-controller-manager (from PATH) judges the Nodes
-  --faults N    with --failover: only the first N of its four faults
   --share N     with --failover, in place of --nodes and --pods: first measure the most renewals
                 a second that this machine sustains, and then run as many Nodes as send that
                 share of them, such as 0.2, with three Pods each
-  --fs NAME     the file system of quiet, ext4 (default) or btrfs; its mkfs must be on PATH
   --tries N     how often a failover is tried (default 20)
-  --members N   on each side (default 3, and 1 for updates and mixed;
-                chores runs with 1 and then 3)
-  --leases N    how many leases expire (default 80)
-  --gib N       the size of the large store's values (default 8, 2 for catch-up and chores,
-                0.3 for backup)
-  --sizes SIZE  GB of values, or keys for ten million small ones (default 0,0.2,2,8)
-  --sides PATTERN  only the sides whose name matches
+  --members N   on each side (default 3, and 1 for updates and mixed)
+  --gib N       the size of the store's values (default 2, and 0.3 for backup)
+  --value-bytes N  the size of each value of backup (default 8000)
+  --sizes SIZE  GB of values, or millions of small keys as in 2M (default 0,0.2,2,8)
   --dir DIR     keep the filled stores there, and use those that it has
-  --puts N      how many keys catch-up overwrites in a second (default: half of keelson's
-                best rate)`;
+  --dry-run     list the page's commands with their numbers, and which are still to be measured`;

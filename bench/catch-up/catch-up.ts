@@ -7,8 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { planEtcdCluster, startMember } from '../../cluster-test/launch/etcd-process';
 import { EtcdClient } from '../clients/etcd-client';
 import type { Build } from '../harness/builds';
-import { formatValue, printMachine, type Runtime } from '../harness/comparison';
-import { fill, VALUE_BYTES } from '../maintenance/data';
+import { formatValue, printMachine } from '../harness/comparison';
+import { putMany } from '../harness/keys';
+import { keysOf, pairOf, VALUE_BYTES } from '../maintenance/data';
 import { planMembers, type Member, type Subject } from './member';
 import { CATCH_UP_PARTS, READY_MS_MAX, type Cluster } from './scenarios';
 import { formatSeconds, printTable, subjectsBeside, type Figure } from './sides';
@@ -20,8 +21,6 @@ export interface CatchUpOptions {
   readonly gib: number;
   /** How long the outage lasts. The best write rate is measured for half as long. */
   readonly seconds: number;
-  /** Replaces half of keelson's best rate. */
-  readonly putsPerSecond: number | undefined;
   readonly beside: readonly Build[];
 }
 
@@ -29,28 +28,29 @@ interface Run extends CatchUpOptions {
   readonly backup: string;
   readonly keys: number;
   readonly flags: readonly string[];
-  putsPerSecond: number | undefined;
+  /** The offered rate, once the first side has set it. */
+  putsPerSecond?: number;
 }
 
 const GIB = 2 ** 30;
 /** After each part, so that the writes which it delayed or failed count for it. */
 const SETTLE_MS = 8_000;
+/** Enough to saturate either store. */
+const IN_FLIGHT = 24;
 
 /** Prints the figures as they come, and then a table. Returns the exit code. */
-export async function benchCatchUp(
-  options: CatchUpOptions,
-  runtimes: readonly Runtime[],
-): Promise<number> {
-  const subjects = subjectsBeside(runtimes, options.beside);
+export async function benchCatchUp(options: CatchUpOptions): Promise<number> {
+  const subjects = subjectsBeside(options.beside);
   if (subjects === undefined) return 2;
   const flags = [`--quota-backend-bytes=${Math.ceil(4 * Math.max(options.gib, 1)) * GIB}`];
   // Restoring one member's database is much cheaper than filling each cluster.
   const launch = { command: 'etcd', flags, isOnDisk: true };
   const source = await startMember(await planEtcdCluster(1), 0, launch);
-  const client = new EtcdClient([source.url], 1);
+  const client = new EtcdClient([source.url]);
   const columns = new Map<string, Map<string, string>>();
   try {
-    const keys = await fill(client, options.gib * GIB).finally(() => client.close());
+    const keys = keysOf(options.gib * GIB);
+    await putMany(client, keys, pairOf).finally(() => client.close());
     await source.process.kill('SIGTERM');
     console.log(`3 x ${options.gib} GiB in values of ${VALUE_BYTES} bytes`);
     const run = { ...options, keys, flags, backup: join(source.dataDir, 'member/snap/db') };
@@ -66,7 +66,7 @@ export async function benchCatchUp(
   } finally {
     await source.close();
   }
-  printMachine(runtimes);
+  printMachine();
   printTable(columns);
   return 0;
 }
@@ -82,9 +82,10 @@ async function* measure(subject: Subject, run: Run): AsyncGenerator<Figure> {
     await Promise.all(members.map((member) => member.ready(READY_MS_MAX)));
     updates = new Updates(run.keys);
     for (const { client } of members) updates.add(client);
+    updates.startCompactions();
     // The first load warms the servers up.
-    await updates.saturate(run.seconds / 4);
-    const best = await updates.saturate(run.seconds / 2);
+    await updates.saturate({ inFlight: IN_FLIGHT, seconds: run.seconds / 4 });
+    const best = await updates.saturate({ inFlight: IN_FLIGHT, seconds: run.seconds / 2 });
     yield ['best write rate', formatRate(best.putsPerSecond)];
     run.putsPerSecond ??= best.putsPerSecond / 2;
     yield ['offered write rate', formatRate(run.putsPerSecond)];

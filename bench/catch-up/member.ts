@@ -42,7 +42,7 @@ export class Member {
     this.plan = plan;
     this.#subject = subject;
     this.url = `http://127.0.0.1:${plan.port}`;
-    this.client = new EtcdClient([this.url], 1);
+    this.client = new EtcdClient([this.url]);
   }
 
   get pid(): number {

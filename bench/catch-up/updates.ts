@@ -1,14 +1,12 @@
-/** Updates of random keys through the members that are in service, with periodic compactions. */
+/** Updates of random keys through the members that are in service. */
 import { randomInt } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { EtcdClient } from '../clients/etcd-client';
-import { runLoad } from '../harness/workload';
+import { runAtRate, runLoad, type Load } from '../harness/workload';
 import { pairOf } from '../maintenance/data';
 
-const PUTS_PER_TXN = 10;
+/** The size of one update. */
+export const PUTS_PER_TXN = 10;
 const COMPACTION_INTERVAL_MS = 30_000;
-/** Enough to saturate either store. */
-const IN_FLIGHT = 24;
 
 /** What the writers saw in a period. */
 export interface Writes {
@@ -24,13 +22,17 @@ export class Updates {
   readonly #keys: number;
   /** The clients of the members in service, with their pending transactions. */
   readonly #pending = new Map<EtcdClient, Set<Promise<void>>>();
-  readonly #compactions: NodeJS.Timeout;
+  readonly #stop = new AbortController();
+  #compactions: NodeJS.Timeout | undefined;
   #sent = 0;
-  #isStopped = false;
   #period = newPeriod();
 
   constructor(keys: number) {
     this.#keys = keys;
+  }
+
+  /** Compacts from time to time, until {@link stop}. */
+  startCompactions(): void {
     // The next compaction makes up for one that fails.
     const compact = (): unknown => this.#nextClient().compact().catch(String);
     this.#compactions = setInterval(compact, COMPACTION_INTERVAL_MS);
@@ -48,20 +50,15 @@ export class Updates {
   }
 
   /** Writes as fast as the cluster allows. */
-  async saturate(seconds: number): Promise<Writes> {
+  async saturate(load: Load): Promise<Writes> {
     this.take();
-    await runLoad(() => this.#write(), { inFlight: IN_FLIGHT, seconds });
+    await runLoad(() => this.#write(), load);
     return this.take();
   }
 
   /** Writes at a fixed rate, which does not yield to a slow cluster, until {@link stop}. */
   async run(putsPerSecond: number): Promise<void> {
-    for (let dueMs = performance.now(); !this.#isStopped;) {
-      for (; dueMs <= performance.now(); dueMs += (1000 * PUTS_PER_TXN) / putsPerSecond) {
-        void this.#write();
-      }
-      await sleep(Math.max(0, dueMs - performance.now()));
-    }
+    await runAtRate(() => this.#write(), putsPerSecond / PUTS_PER_TXN, this.#stop.signal);
   }
 
   /** Ends a period, and begins the next. */
@@ -73,7 +70,7 @@ export class Updates {
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#stop.abort();
     clearInterval(this.#compactions);
   }
 
@@ -88,7 +85,7 @@ export class Updates {
     // A transaction must not put a key twice.
     const numbers = new Set<number>();
     while (numbers.size < PUTS_PER_TXN) numbers.add(randomInt(this.#keys));
-    const written = client.putAll([...numbers].map(pairOf)).then(
+    const written = client.putAll([...numbers].map((number) => pairOf(number))).then(
       () => {
         this.#period.puts += PUTS_PER_TXN;
         this.#endGap();

@@ -13,7 +13,7 @@ const KEY = Buffer.from('/bench/probe');
 let isOver = false;
 
 async function measure(urls: readonly string[]): Promise<ProbeResult> {
-  const clients = urls.map((url) => new EtcdClient([url], 1));
+  const clients = urls.map((url) => new EtcdClient([url]));
   const everyMs = EVERY_MS * clients.length;
   // Each member has its own series, so that a stalled one does not hide another.
   const ofAll = async (send: (client: EtcdClient) => Promise<void>): Promise<Waits> => {

@@ -46,15 +46,15 @@ export function describeMembers(count: number): string {
 
 function cellsOf(row: Row): readonly string[] {
   const { puts, gets, durationMs, settledMs, bytesPerSecond } = row;
-  const duration = durationMs === Infinity ? 'not awaited' : formatSeconds(durationMs);
-  const settled = settledMs === Infinity ? 'still busy' : formatSeconds(settledMs ?? 0);
+  const duration = formatSeconds(durationMs);
+  const settled = settledMs === Infinity ? 'still busy' : formatSeconds(settledMs);
   return [
     `${formatValue(Math.round(puts.longestMs))} ms`,
     `${formatValue(Math.round(gets.longestMs))} ms`,
     String(puts.failures + gets.failures),
     String(row.elections),
     row.error === undefined ? duration : `failed after ${duration}`,
-    settledMs === undefined ? '' : settled,
+    settled,
     bytesPerSecond === undefined ? '' : `${formatValue(bytesPerSecond / 1e6)} MB/s`,
   ];
 }

@@ -1,8 +1,8 @@
 /** One cluster under the probe: what the chores need of it, and the measurement of a row. */
 import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import type { Member } from '../catch-up/member';
-import { READY_MS_MAX } from '../catch-up/scenarios';
 import type { EtcdClient } from '../clients/etcd-client';
+import { keysOf } from '../maintenance/data';
 import type { GrowingCluster } from '../sizes/growing';
 import type { Probe, ProbeResult } from './probe';
 import { settle } from './settle';
@@ -10,18 +10,16 @@ import { settle } from './settle';
 /** What is the same for all clusters of a run. */
 export interface TrialOptions {
   readonly probe: Probe;
-  /** The number of keys in the filled store. */
-  readonly keys: number;
-  readonly leases: number;
-  /** How long the time after a start is watched. */
-  readonly windowMs: number;
-  /** How long background work is awaited at most. */
-  readonly settleMs: number;
+  /** The size of the filled store's values. */
+  readonly gib: number;
 }
+
+/** How long background work is awaited at most. */
+const SETTLE_MS_MAX = 60_000;
 
 /** What a chore says of itself. */
 export interface Outcome {
-  /** Replaces the time until it returned. Infinity if its end was not seen. */
+  /** Replaces the time until it returned. */
   readonly durationMs?: number;
   readonly bytesPerSecond?: number;
   /** True while the log lacks the end of its background work. */
@@ -32,8 +30,8 @@ export interface Outcome {
 export interface Row extends ProbeResult {
   readonly title: string;
   readonly durationMs: number;
-  /** From the chore's end. Infinity if the members were still busy, undefined if not awaited. */
-  readonly settledMs: number | undefined;
+  /** From the chore's end. Infinity if the members were still busy. */
+  readonly settledMs: number;
   readonly elections: number;
   readonly bytesPerSecond: number | undefined;
   /** Why the chore failed. */
@@ -45,14 +43,14 @@ export class Trial {
   readonly cluster: GrowingCluster;
   readonly options: TrialOptions;
   readonly isEtcd: boolean;
-  /** The keys below this number have not been deleted. */
-  liveKeys: number;
+  /** The number of keys in the filled store. */
+  readonly keys: number;
 
   constructor(cluster: GrowingCluster, options: TrialOptions, isEtcd: boolean) {
     this.cluster = cluster;
     this.options = options;
     this.isEtcd = isEtcd;
-    this.liveKeys = options.keys;
+    this.keys = keysOf(options.gib * 2 ** 30);
   }
 
   /** The client of the present leader. */
@@ -67,26 +65,14 @@ export class Trial {
     return found as EtcdClient;
   }
 
-  /** Kills all members, and starts them. Resolves when all are ready. */
-  async restart(): Promise<void> {
-    const { members } = this.cluster;
-    // etcd syncs its commit index only with a later entry. It would forget a member's removal.
-    const key = Buffer.from('/bench/killed');
-    await waitFor('the store accepts a put', () => this.cluster.first.client.put(key, key));
-    await Promise.all(members.map((member) => member.stop('SIGKILL')));
-    for (const member of members) member.restart();
-    await Promise.all(members.map((member) => member.ready(READY_MS_MAX)));
-  }
-
   settle(isPending?: () => boolean): Promise<number> {
-    return settle(this.cluster.members, this.options.settleMs, isPending);
+    return settle(this.cluster.members, SETTLE_MS_MAX, isPending);
   }
 
-  /** Runs a chore under the probe, and by default awaits its background work. */
+  /** Runs a chore under the probe, and awaits its background work. */
   async measure(
     title: string,
     chore: (leader: EtcdClient) => Promise<Outcome | undefined>,
-    { settles = true } = {},
   ): Promise<Row> {
     const { members } = this.cluster;
     const { probe } = this.options;
@@ -100,7 +86,7 @@ export class Trial {
       return undefined;
     });
     const durationMs = outcome?.durationMs ?? performance.now() - startMs;
-    const settledMs = settles ? await this.settle(outcome?.isPending) : undefined;
+    const settledMs = await this.settle(outcome?.isPending);
     const waits = await probe.end();
     const elections = (await termOf(members)) - term;
     const bytesPerSecond = outcome?.bytesPerSecond;

@@ -1,14 +1,4 @@
-/**
- * The few calls of etcd's v3 API that the benchmarks make, over node:http2. With many calls in
- * flight this client limits the rate: `bench/etcd/load.ts` does not.
- */
-import {
-  connect,
-  constants,
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  type IncomingHttpHeaders,
-} from 'node:http2';
+/** The benchmarks' client of etcd's v3 API. A call costs it far less than it costs a server. */
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { NO_ID } from '../../base/encoding/hex-id';
 import {
@@ -24,61 +14,98 @@ import {
   type WatchCreateRequest,
 } from '../../store/etcd/proto';
 import { WatchCounts } from './generated/etcd-counts';
-import { GrpcFrames, grpcFrame } from './grpc-frames';
-import type { Pair } from '../harness/peer';
+import { GrpcConnection, type Call } from './grpc-connection';
+import { GrpcFrames, grpcFrame, HEADER_BYTES } from './grpc-frames';
 
-/** HTTP/2's own 64 KiB would make a stream of watch events wait for its client. */
-const WINDOW_BYTES = 16 * 1024 * 1024;
+/** A key and its value. */
+export type Pair = readonly [key: Uint8Array, value: Uint8Array];
 
-/** A client with several connections, used in turn and made again when they end. */
+/** How a client connects. */
+export interface EtcdClientOptions {
+  /** To each member; 1 by default. */
+  readonly connections?: number;
+  /** The deadline that the servers get with each call. */
+  readonly timeoutSeconds?: number;
+}
+
+/** What a call needs besides its request. */
+interface SendOptions {
+  /** Further encoded fields of the request, which many requests may share. */
+  readonly rest?: Buffer;
+  readonly onData?: (chunk: Buffer) => void;
+}
+
+/** Calls the members in turn, as etcd's Go client does. Connects on first use, and after a loss. */
 export class EtcdClient {
-  readonly #places: { readonly endpoint: string; session: ClientHttp2Session }[];
+  readonly #places: readonly { readonly url: string; connection?: GrpcConnection }[];
+  readonly #timeout: string | undefined;
   #next = 0;
 
-  constructor(endpoints: readonly string[], connectionsEach: number) {
-    this.#places = endpoints.flatMap((endpoint) =>
-      Array.from({ length: connectionsEach }, () => ({ endpoint, session: dial(endpoint) })),
-    );
+  constructor(
+    urls: readonly string[],
+    { connections = 1, timeoutSeconds }: EtcdClientOptions = {},
+  ) {
+    this.#places = urls.flatMap((url) => Array.from({ length: connections }, () => ({ url })));
+    this.#timeout = timeoutSeconds === undefined ? undefined : `${timeoutSeconds}S`;
   }
 
-  /** Any call with one response. */
+  /** Makes a call, and resolves with the size of its response, which it does not decode. */
+  send<Request extends object>(
+    { path, request: type }: Method<MethodKind, Request, object>,
+    request: Given<Request>,
+    { rest, onData }: SendOptions = {},
+  ): Promise<number> {
+    const head = grpcFrame(type, request, rest?.length);
+    return new Promise((resolve, reject) => {
+      this.#nextConnection().start({
+        path,
+        body: rest === undefined ? [head] : [head, rest],
+        onData,
+        onEnd: (bytes) => (bytes > 0 ? resolve(bytes) : reject(new Error(`${path} failed`))),
+        onLost: reject,
+      });
+    });
+  }
+
+  /** Makes a call with one response. */
   async ask<Request extends object, Response extends object>(
     method: Method<MethodKind, Request, Response>,
     request: Given<Request>,
   ): Promise<Response> {
-    return method.response.decode(await this.#call(method, request));
+    const chunks: Buffer[] = [];
+    await this.send(method, request, { onData: (chunk) => chunks.push(chunk) });
+    return method.response.decode(Buffer.concat(chunks).subarray(HEADER_BYTES));
   }
 
   async put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    await this.#call(KV.put, { key, value });
+    await this.send(KV.put, { key, value });
   }
 
   async get(key: Uint8Array): Promise<void> {
-    await this.#call(KV.range, { key });
+    await this.send(KV.range, { key });
   }
 
   /** All puts in one transaction. */
   async putAll(pairs: readonly Pair[], leaseId = NO_ID): Promise<void> {
     const success = pairs.map(([key, value]) => ({ requestPut: { key, value, leaseId } }));
-    await this.#call(KV.txn, { success });
+    await this.send(KV.txn, { success });
   }
 
   async deleteRange(key: Uint8Array, rangeEnd: Uint8Array): Promise<void> {
-    await this.#call(KV.deleteRange, { key, rangeEnd });
+    await this.send(KV.deleteRange, { key, rangeEnd });
   }
 
   /** Compacts at the present revision. With `physical` it waits until the history is removed. */
   async compact({ physical = false } = {}): Promise<void> {
     const key = Buffer.from('/bench/compacted');
     await this.put(key, key);
-    const { kvs } = KV.range.response.decode(await this.#call(KV.range, { key }));
-    await this.#call(KV.compact, { revision: kvs[0]?.modRevision, physical });
+    const { kvs } = await this.ask(KV.range, { key });
+    await this.send(KV.compact, { revision: kvs[0]?.modRevision, physical });
   }
 
   /** The present revision, by a linearizable read. */
   async revision(): Promise<number> {
-    const response = await this.#call(KV.range, { key: Uint8Array.of(0) });
-    return KV.range.response.decode(response).header?.revision ?? 0;
+    return (await this.ask(KV.range, { key: Uint8Array.of(0) })).header?.revision ?? 0;
   }
 
   /** Grants a lease, and returns a function that renews it. */
@@ -91,61 +118,63 @@ export class EtcdClient {
 
   /** Grants a lease, and returns its id. */
   async grant(ttl: number): Promise<string> {
-    return Lease.grant.response.decode(await this.#call(Lease.grant, { ttl })).leaseId;
+    return (await this.ask(Lease.grant, { ttl })).leaseId;
   }
 
   /** False if the lease has ended. */
   async renew(leaseId: string): Promise<boolean> {
-    return Lease.keepAlive.response.decode(await this.#call(Lease.keepAlive, { leaseId })).ttl > 0;
+    return (await this.ask(Lease.keepAlive, { leaseId })).ttl > 0;
   }
 
   async leaseIds(): Promise<readonly string[]> {
-    const { leases } = Lease.leases.response.decode(await this.#call(Lease.leases, {}));
+    const { leases } = await this.ask(Lease.leases, {});
     return leases.map(({ leaseId }) => leaseId);
   }
 
   async leaseKeys(leaseId: string): Promise<readonly Uint8Array[]> {
-    const { timeToLive } = Lease;
-    return timeToLive.response.decode(await this.#call(timeToLive, { leaseId, keys: true })).keys;
+    return (await this.ask(Lease.timeToLive, { leaseId, keys: true })).keys;
   }
 
   async hashKv(): Promise<void> {
-    await this.#call(Maintenance.hashKv, {});
+    await this.send(Maintenance.hashKv, {});
   }
 
   /** Receives a whole backup, and drops it. */
   async snapshot(): Promise<void> {
-    await this.#call(Maintenance.snapshot, {}, { dropsResponse: true });
+    const frames = new GrpcFrames();
+    let remainingBytes = 0;
+    const onMessage = (message: Uint8Array): void => {
+      ({ remainingBytes } = Maintenance.snapshot.response.decode(message));
+    };
+    await this.send(Maintenance.snapshot, {}, { onData: (chunk) => frames.take(chunk, onMessage) });
+    if (remainingBytes > 0) throw new Error(`The backup lacks ${remainingBytes} bytes`);
   }
 
   async defragment(): Promise<void> {
-    await this.#call(Maintenance.defragment, {});
+    await this.send(Maintenance.defragment, {});
   }
 
   /** Raft's term. */
   async term(): Promise<number> {
-    const { status } = Maintenance;
-    return status.response.decode(await this.#call(status, {})).raftTerm;
+    return (await this.ask(Maintenance.status, {})).raftTerm;
   }
 
   async isLeader(): Promise<boolean> {
-    const { status } = Maintenance;
-    const { header, leader } = status.response.decode(await this.#call(status, {}));
+    const { header, leader } = await this.ask(Maintenance.status, {});
     return header?.memberId === leader;
   }
 
   async memberId(): Promise<string> {
-    const { status } = Maintenance;
-    return status.response.decode(await this.#call(status, {})).header?.memberId ?? NO_ID;
+    return (await this.ask(Maintenance.status, {})).header?.memberId ?? NO_ID;
   }
 
   /** Adds a voter. */
   async addMember(peerUrl: string): Promise<void> {
-    await this.#call(Cluster.memberAdd, { peerUrls: [peerUrl] });
+    await this.send(Cluster.memberAdd, { peerUrls: [peerUrl] });
   }
 
   async removeMember(memberId: string): Promise<void> {
-    await this.#call(Cluster.memberRemove, { memberId });
+    await this.send(Cluster.memberRemove, { memberId });
   }
 
   /**
@@ -158,81 +187,41 @@ export class EtcdClient {
     onEvents: (encoded: readonly Uint8Array[]) => void,
     options: Given<Of<typeof WatchCreateRequest>> = {},
   ): Promise<() => void> {
-    const stream = this.#open(Watch.watch.path);
-    stream.on('error', () => undefined);
-    const frames = new GrpcFrames();
+    const { path, request } = Watch.watch;
+    const rangeEnd = prefixRangeEnd(prefix) ?? Uint8Array.of(0);
+    const frame = grpcFrame(request, { createRequest: { key: prefix, rangeEnd, ...options } });
+    const created = Promise.withResolvers<undefined>();
     let missing = count;
-    const created = new Promise<void>((resolve) => {
-      stream.on('data', (chunk: Buffer) => {
-        frames.take(chunk, (message) => {
-          const { created: isCreated, events } = WatchCounts.decode(message);
-          if (isCreated && --missing === 0) resolve();
-          if (events.length > 0) onEvents(events);
-        });
-      });
-    });
-    const end = prefixRangeEnd(prefix) ?? Uint8Array.of(0);
-    const request = Watch.watch.request.encode({
-      createRequest: { key: prefix, rangeEnd: end, ...options },
-    });
-    for (let i = 0; i < count; i++) stream.write(grpcFrame(request));
-    await created;
-    return () => stream.close(constants.NGHTTP2_CANCEL);
+    const onMessage = (message: Uint8Array): void => {
+      const { created: isCreated, events } = WatchCounts.decode(message);
+      if (isCreated && --missing === 0) created.resolve(undefined);
+      if (events.length > 0) onEvents(events);
+    };
+    const frames = new GrpcFrames();
+    const call: Call = {
+      path,
+      body: Array.from({ length: count }, () => frame),
+      staysOpen: true,
+      onData: (chunk) => frames.take(chunk, onMessage),
+      onEnd: () => created.reject(new Error(`${path} failed`)),
+      onLost: created.reject,
+    };
+    const connection = this.#nextConnection();
+    connection.start(call);
+    await created.promise;
+    return () => connection.cancel(call);
   }
 
   close(): void {
-    for (const { session } of this.#places) session.destroy();
+    for (const { connection } of this.#places) connection?.close();
   }
 
-  #call<T extends object>(
-    method: Method<MethodKind, T, object>,
-    message: Given<T>,
-    { dropsResponse = false } = {},
-  ): Promise<Uint8Array> {
-    return new Promise((resolve, reject) => {
-      const stream = this.#open(method.path);
-      const chunks: Buffer[] = [];
-      let status = '';
-      const look = (headers: IncomingHttpHeaders): void => {
-        status = String(headers['grpc-status'] ?? status);
-      };
-      stream.on('data', (chunk: Buffer) => dropsResponse || chunks.push(chunk));
-      stream.on('response', look);
-      stream.on('trailers', look);
-      stream.on('error', reject);
-      stream.on('end', () => {
-        if (status === '0') resolve(Buffer.concat(chunks).subarray(5));
-        else reject(new Error(`${method.path} failed with gRPC status ${status}`));
-      });
-      stream.end(grpcFrame(method.request.encodePooled(message)));
-    });
-  }
-
-  #open(path: string): ClientHttp2Stream {
-    return this.#session().request({
-      ':method': 'POST',
-      ':path': path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    });
-  }
-
-  #session(): ClientHttp2Session {
+  #nextConnection(): GrpcConnection {
     const place = this.#places[this.#next++ % this.#places.length];
     if (place === undefined) throw new Error('Cannot ask etcd without an endpoint');
-    if (place.session.destroyed || place.session.closed) place.session = dial(place.endpoint);
-    return place.session;
+    if (place.connection?.isUsable !== true) {
+      place.connection = new GrpcConnection(place.url, this.#timeout);
+    }
+    return place.connection;
   }
-}
-
-function dial(endpoint: string): ClientHttp2Session {
-  const session = connect(endpoint, {
-    settings: { initialWindowSize: WINDOW_BYTES },
-    // In MB. Requests pile up while a member stalls.
-    maxSessionMemory: 1024,
-  });
-  session.once('connect', () => session.setLocalWindowSize(WINDOW_BYTES));
-  // Each request fails by itself; the next one dials again.
-  session.on('error', () => undefined);
-  return session;
 }

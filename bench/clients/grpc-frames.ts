@@ -1,12 +1,18 @@
 /** Messages of gRPC on a stream: a byte for compression (none), four for the length, the bytes. */
+import type { Given, MessageType } from '../../store/etcd/proto';
 
+/** The size of a message's prefix. */
 export const HEADER_BYTES = 5;
 
-/** A message as it is sent. */
-export function grpcFrame(message: Uint8Array): Buffer {
-  const frame = Buffer.alloc(HEADER_BYTES + message.length);
-  frame.writeUInt32BE(message.length, 1);
-  frame.set(message, HEADER_BYTES);
+/** A message as it is sent, in Node's buffer pool. `restBytes` of it follow in another buffer. */
+export function grpcFrame<T extends object>(
+  type: MessageType<T>,
+  message: Given<T>,
+  restBytes = 0,
+): Buffer {
+  const { buffer, byteOffset, length } = type.encodePooled(message, HEADER_BYTES);
+  const frame = Buffer.from(buffer, byteOffset, length);
+  frame.writeUIntBE(length - HEADER_BYTES + restBytes, 0, HEADER_BYTES);
   return frame;
 }
 

@@ -1,20 +1,15 @@
 /** Puts of new keys and linearizable gets of one key, through etcd's API or keelson's client. */
 import { connectStore, type StoreClient } from '../../runtime/store-entry';
-import { KV } from '../../store/etcd/proto';
-import type { Sample } from '../harness/comparison';
+import { KV, type Given, type Of } from '../../store/etcd/proto';
 import type { EtcdPeer } from '../harness/etcd-peer';
 import { groupKey, VALUE } from '../harness/keys';
-import { sumUsage } from '../harness/process-usage';
-import { runLoad, type Extent, type Request } from '../harness/workload';
-import { runGrpcLoad, type Workload } from './load';
-
-/** How many requests are in flight, and for how long. */
-export type Load = Extent & { readonly inFlight: number };
+import type { Request } from '../harness/workload';
 
 /** A client of one cluster. */
 export interface Driver {
-  put(load: Load): Promise<Sample>;
-  get(load: Load): Promise<Sample>;
+  readonly peer: EtcdPeer;
+  readonly put: Request;
+  readonly get: Request;
   close(): void;
 }
 
@@ -24,18 +19,22 @@ export const READ_KEY: Uint8Array = groupKey('get', 0);
 let written = 0;
 const newKey = (): Uint8Array => groupKey('put', written++);
 
-/** Calls the members in turn, with raw HTTP/2 frames. */
+/** Reads without decoding. A smaller response ends the run, since a miss is cheaper than a hit. */
+export async function readAtLeast(
+  { client }: EtcdPeer,
+  range: Given<Of<typeof KV.range.request>>,
+  bytesMin: number,
+): Promise<void> {
+  const bytes = await client.send(KV.range, range);
+  if (bytes < bytesMin) throw new Error(`A range has ${bytes} bytes instead of ${bytesMin}`);
+}
+
+/** Calls the members in turn, through etcd's API. */
 export function grpcDriver(peer: EtcdPeer): Driver {
-  const put: Workload = {
-    path: KV.put.path,
-    request: () => KV.put.request.encodePooled({ key: newKey(), value: VALUE }),
-    responseBytesMin: 1,
-  };
-  const range = KV.range.request.encode({ key: READ_KEY });
-  const get = { path: KV.range.path, request: () => range, responseBytesMin: VALUE.length };
   return {
-    put: (load) => runGrpcLoad(peer, put, load),
-    get: (load) => runGrpcLoad(peer, get, load),
+    peer,
+    put: () => peer.client.send(KV.put, { key: newKey(), value: VALUE }),
+    get: () => readAtLeast(peer, { key: READ_KEY }, VALUE.length),
     close: () => undefined,
   };
 }
@@ -57,17 +56,5 @@ export function nativeDriver(peer: EtcdPeer): Driver {
     const { keyValue } = await clientOf(sequence).get(READ_KEY);
     if (keyValue === undefined) throw new Error('Cannot read a benchmark key: not found');
   };
-  const sample = async (request: Request, load: Load): Promise<Sample> => {
-    const cpuBefore = sumUsage(peer.pids()).cpuSeconds;
-    const startMs = performance.now();
-    const { operations } = await runLoad(request, load);
-    const seconds = (performance.now() - startMs) / 1_000;
-    const cpuSeconds = sumUsage(peer.pids()).cpuSeconds - cpuBefore;
-    return { requests: operations, seconds, cpuSeconds };
-  };
-  return {
-    put: (load) => sample(put, load),
-    get: (load) => sample(get, load),
-    close: () => clients.forEach((client) => client.close()),
-  };
+  return { peer, put, get, close: () => clients.forEach((client) => client.close()) };
 }

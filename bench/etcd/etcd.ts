@@ -1,27 +1,20 @@
 /** `npm run bench -- etcd`: replicas beside as many etcd members. */
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
-import { KV } from '../../store/etcd/proto';
 import { sidesOf, type ClusterRun } from '../harness/builds';
-import {
-  alternate,
-  compareRates,
-  printComparison,
-  printHead,
-  type Runtime,
-} from '../harness/comparison';
+import { alternate, compareRates, printComparison, printHead } from '../harness/comparison';
 import { startEtcd } from '../harness/etcd-cluster';
 import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
-import type { EtcdPeer } from '../harness/etcd-peer';
-import { fillGroup, groupPrefix, VALUE } from '../harness/keys';
+import { sampleLoad, type EtcdPeer } from '../harness/etcd-peer';
+import { groupKey, groupPrefix, putMany, VALUE } from '../harness/keys';
 import { sumUsage } from '../harness/process-usage';
-import { grpcDriver, nativeDriver, READ_KEY, type Driver } from './drivers';
+import { runLoad, type Request } from '../harness/workload';
+import { grpcDriver, nativeDriver, READ_KEY, readAtLeast, type Driver } from './drivers';
 import { openFanOut } from './fan-out';
-import { runGrpcLoad, type Workload } from './load';
 import { benchUnderKubernetes } from './under-kubernetes';
 
 interface Context {
-  /** etcd, then each build of keelson on each runtime. */
+  /** etcd, then each build of keelson. */
   readonly peers: readonly EtcdPeer[];
   readonly seconds: number;
 }
@@ -57,7 +50,7 @@ const WARM_UP = { inFlight: 100, requests: 40_000 };
 /** With many in flight, what runs once per batch stays cold. */
 const WARM_UP_SINGLES = { inFlight: 1, requests: 4_000 };
 const WARM_UP_RANGES = { inFlight: 1, requests: 15 };
-/** 0.10.0 keeps a response after its second read, on each of the three members. */
+/** Two reads on each of the three members, for a store that then keeps the response. */
 const FILL_CACHES = { inFlight: 1, requests: 6 };
 /** One round's rate depends on how its puts happen to be batched. */
 const FAN_OUT_ROUNDS = 8;
@@ -66,7 +59,6 @@ const FAN_OUT_ROUNDS = 8;
 export async function benchEtcd(
   parts: readonly (keyof typeof ETCD_PARTS)[],
   { seconds, members, beside }: ClusterRun,
-  runtimes: readonly Runtime[],
 ): Promise<number> {
   const version = etcdVersion('etcd');
   if (version === undefined) {
@@ -75,13 +67,10 @@ export async function benchEtcd(
   }
   const peers: EtcdPeer[] = [];
   try {
-    peers.push(await startEtcd(version, members));
-    const sides = sidesOf(beside, runtimes);
-    for (const { execPath, command } of sides) {
-      peers.push(await startKeelsonAsEtcd(execPath, members, command));
-    }
-    const names = sides.map(({ name }) => name);
-    printHead(`etcd ${version}`, runtimes, names);
+    peers.push(await startEtcd(members));
+    const sides = sidesOf(beside);
+    for (const { command } of sides) peers.push(await startKeelsonAsEtcd(members, command));
+    printHead(`etcd ${version}`, sides);
     for (const name of new Set(parts)) await ETCD_PARTS[name]({ peers, seconds });
   } finally {
     for (const peer of peers) await peer.close();
@@ -93,18 +82,20 @@ export async function benchEtcd(
 async function benchRequests(context: Context, protocols: readonly Protocol[]): Promise<void> {
   const [etcd, ...ours] = context.peers;
   if (etcd === undefined) return;
-  for (const peer of context.peers) await peer.put(READ_KEY, VALUE);
+  for (const peer of context.peers) await peer.client.put(READ_KEY, VALUE);
   const drivers = [grpcDriver(etcd), ...protocols.flatMap(({ driverOf }) => ours.map(driverOf))];
   try {
     for (const driver of drivers) {
       for (const load of [WARM_UP, WARM_UP_SINGLES]) {
-        await driver.put(load);
-        await driver.get(load);
+        await runLoad(driver.put, load);
+        await runLoad(driver.get, load);
       }
     }
     for (const [verb, inFlight] of REQUEST_ROWS) {
       const load = { inFlight, seconds: context.seconds };
-      const samples = [...(await alternate(drivers, (driver) => driver[verb](load)))];
+      const samples = [
+        ...(await alternate(drivers, (each) => sampleLoad(each.peer, each[verb], load))),
+      ];
       const etcdSamples = samples.splice(0, 1);
       const name = verb === 'get' ? 'linearizable get' : verb;
       for (const { label } of protocols) {
@@ -126,26 +117,26 @@ function printPeakMemory(peers: readonly EtcdPeer[]): void {
 
 async function benchList(context: Context): Promise<void> {
   const key = groupPrefix('range');
-  const rangeOf = (limit: () => number): Workload => ({
-    path: KV.range.path,
-    request: () => KV.range.request.encode({ key, rangeEnd: prefixRangeEnd(key), limit: limit() }),
-    responseBytesMin: RANGE.keys * RANGE.value.length,
-  });
+  const range = { key, rangeEnd: prefixRangeEnd(key) };
+  const bytesMin = RANGE.keys * RANGE.value.length;
   // Another limit each time keeps a store from reusing a response. Every limit is above the count.
   let limit = RANGE.keys;
-  const varied = rangeOf(() => ++limit);
+  const varied =
+    (peer: EtcdPeer): Request =>
+    () =>
+      readAtLeast(peer, { ...range, limit: ++limit }, bytesMin);
   for (const peer of context.peers) {
-    await fillGroup(peer, 'range', { count: RANGE.keys, value: RANGE.value });
-    await runGrpcLoad(peer, varied, WARM_UP_RANGES);
+    await putMany(peer.client, RANGE.keys, (at) => [groupKey('range', at), RANGE.value]);
+    await runLoad(varied(peer), WARM_UP_RANGES);
   }
   const title = 'range of 10,000 keys of 1 KB';
   const load = { inFlight: 1, seconds: context.seconds };
-  const read = await alternate(context.peers, (peer) => runGrpcLoad(peer, varied, load));
+  const read = await alternate(context.peers, (peer) => sampleLoad(peer, varied(peer), load));
   printComparison(compareRates(`${title}, varied`, read));
-  const repeated = rangeOf(() => 0);
   const samples = await alternate(context.peers, async (peer) => {
-    await runGrpcLoad(peer, repeated, FILL_CACHES);
-    return runGrpcLoad(peer, repeated, load);
+    const repeated = (): Promise<void> => readAtLeast(peer, range, bytesMin);
+    await runLoad(repeated, FILL_CACHES);
+    return sampleLoad(peer, repeated, load);
   });
   printComparison(compareRates(`${title}, repeated`, samples));
 }

@@ -1,4 +1,5 @@
 /** A thousand watches of one prefix, each of which gets every event. */
+import { EtcdClient } from '../clients/etcd-client';
 import type { Sample } from '../harness/comparison';
 import type { EtcdPeer } from '../harness/etcd-peer';
 import { groupKey, groupPrefix, VALUE } from '../harness/keys';
@@ -15,11 +16,12 @@ export async function openFanOut(peer: EtcdPeer): Promise<() => Promise<Sample>>
   let keys = 0;
   let left = 0;
   let finish: () => void = () => undefined;
-  await peer.watch(groupPrefix('watch'), WATCHES, (events) => {
+  // The events must not delay the responses to the puts. This connection ends with its member.
+  await new EtcdClient(peer.urls).watch(groupPrefix('watch'), WATCHES, (events) => {
     left -= events.length;
     if (left === 0) finish();
   });
-  const put = (): Promise<void> => peer.put(groupKey('watch', keys++), VALUE);
+  const put = (): Promise<void> => peer.client.put(groupKey('watch', keys++), VALUE);
   const deliver = async (): Promise<Sample> => {
     left = PUTS * WATCHES;
     const cpuBefore = sumUsage(peer.pids()).cpuSeconds;

@@ -3,9 +3,9 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { packageRoot } from '../../base/node/package-info';
+import type { EtcdOptions } from '../../cluster-test/launch/etcd-process';
 import { KEELSON } from '../../cluster-test/launch/process-cluster';
 import { commitFolder, LAST_RELEASE, releasedCommand } from '../../cluster-test/upgrade/release';
-import { nameOn, type Runtime } from './comparison';
 
 /** A build of keelson, and the path of its `keelson` command. */
 export interface Build {
@@ -25,18 +25,14 @@ export interface ClusterRun {
 
 const COMMAND = 'dist/bin/keelson.js';
 
-/** The other builds and then this one, on each Node.js. */
-export function sidesOf(
-  beside: readonly Build[],
-  runtimes: readonly Runtime[],
-): readonly (Build & Runtime)[] {
-  return runtimes.flatMap((runtime) =>
-    [...beside, THIS_BUILD].map(({ name, command }) => ({
-      ...runtime,
-      command,
-      name: nameOn(runtime, runtimes, name),
-    })),
-  );
+/** The other builds, and then this one. */
+export function sidesOf(beside: readonly Build[]): readonly Build[] {
+  return [...beside, THIS_BUILD];
+}
+
+/** Launches a build's `keelson etcd` in place of etcd. */
+export function asEtcd(command: string): EtcdOptions {
+  return { command: process.execPath, leadingArgs: [command, 'etcd'] };
 }
 
 /**

@@ -1,12 +1,5 @@
 /** Tables that compare keelson with a peer, in Markdown. A ratio above 1 always favours keelson. */
-import { execFileSync } from 'node:child_process';
 import { cpus } from 'node:os';
-
-/** A Node.js on which keelson's servers are measured. */
-export interface Runtime {
-  readonly execPath: string;
-  readonly version: string;
-}
 
 /** One side's result. */
 export interface Result {
@@ -21,7 +14,7 @@ export interface Comparison {
   /** Follows each value, as in `/s` or ` ms`. */
   readonly unit: string;
   readonly better: 'higher' | 'lower';
-  /** The peer's, then keelson's on each runtime. */
+  /** The peer's, then that of each build of keelson. */
   readonly results: readonly Result[];
 }
 
@@ -33,12 +26,6 @@ export interface Sample {
 }
 
 const ROUNDS = 2;
-
-/** Asks a Node.js executable for its version. */
-export function runtimeOf(execPath: string): Runtime {
-  const version = execFileSync(execPath, ['-p', 'process.versions.node'], { encoding: 'utf8' });
-  return { execPath, version: version.trim() };
-}
 
 /** Measures the sides in turns, so that a change in the machine's speed affects all of them. */
 export async function alternate<Side>(
@@ -72,29 +59,18 @@ export function describeProcessors(): string {
   return `${cpus().length} x ${cpus()[0]?.model ?? 'unknown CPU'}`;
 }
 
-/** Prints the processors and the versions of Node.js. */
-export function printMachine(runtimes: readonly Runtime[]): void {
-  const versions = runtimes.map(({ version }) => version).join(' and ');
-  console.log(`${describeProcessors()}, Node.js ${versions}\n`);
+/** Prints the processors and the version of Node.js. */
+export function printMachine(): void {
+  console.log(`${describeProcessors()}, Node.js ${process.versions.node}\n`);
 }
 
-/** Names a build, with its Node.js if the run has several. */
-export function nameOn(
-  { version }: Runtime,
-  runtimes: readonly Runtime[],
-  build = 'keelson',
-): string {
-  return runtimes.length > 1 ? `${build}, Node.js ${version.replace(/\..*/, '')}` : build;
-}
-
-/** Prints the machine, and the head of a table with these names for keelson's sides. */
+/** Prints the machine, and the head of a table with these builds of keelson. */
 export function printHead(
   peer: string,
-  runtimes: readonly Runtime[],
-  names: readonly string[] = runtimes.map((runtime) => nameOn(runtime, runtimes)),
+  builds: readonly { readonly name: string }[] = [{ name: 'keelson' }],
 ): void {
-  printMachine(runtimes);
-  printColumns(['workload', peer, ...names.flatMap((name) => [name, 'ratio', 'CPU ratio'])]);
+  printMachine();
+  printColumns(['workload', peer, ...builds.flatMap(({ name }) => [name, 'ratio', 'CPU ratio'])]);
 }
 
 /** Prints the head of any table. */

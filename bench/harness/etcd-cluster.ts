@@ -18,11 +18,10 @@ export function startEtcdMembers(
 }
 
 /** The members as the peer of a store benchmark. */
-export async function startEtcd(version: string, count = 3): Promise<EtcdPeer> {
+export async function startEtcd(count: number): Promise<EtcdPeer> {
   const members = await startEtcdMembers(count);
   return etcdPeer({
     name: 'etcd',
-    version,
     members: members.map((member) => member.process),
     urls: members.map(({ url }) => url),
     close: () => Promise.all(members.map((member) => member.close())),

@@ -1,41 +1,46 @@
-/** Three servers with etcd's API, keelson's or etcd's, and one load generator for both. */
-import { EtcdClient } from '../clients/etcd-client';
-import { pidsOf } from './process-usage';
+/** Servers with etcd's API, keelson's or etcd's, and the same client for both. */
 import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
-import type { StorePeer } from './peer';
+import { EtcdClient } from '../clients/etcd-client';
+import type { Sample } from './comparison';
+import { pidsOf, sumUsage } from './process-usage';
+import { runLoad, type Load, type Request } from './workload';
 
 /** Servers that were started. */
-export interface EtcdPeerOptions extends Pick<StorePeer, 'name' | 'version'> {
+export interface EtcdPeerOptions {
+  readonly name: string;
   readonly members: readonly { readonly pid: number | undefined }[];
   readonly urls: readonly string[];
   /** Stops them and removes their data. */
   readonly close: () => Promise<unknown>;
 }
 
-/** A cluster and its client URLs. */
-export interface EtcdPeer extends StorePeer {
+/** A running cluster. */
+export interface EtcdPeer {
   readonly urls: readonly string[];
-  readonly watch: EtcdClient['watch'];
+  readonly client: EtcdClient;
+  /** The servers' processes; the load generator is not among them. */
+  pids(): readonly number[];
+  close(): Promise<void>;
 }
 
 /** Waits until they answer. */
-export async function etcdPeer(options: EtcdPeerOptions): Promise<EtcdPeer> {
-  const { name, version, members, urls } = options;
-  const client = new EtcdClient(urls, 2);
-  await waitFor(`${name} answers`, async () => {
-    await client.put(Buffer.from('ready'), Buffer.from('1'));
-  });
+export async function etcdPeer({ name, members, urls, close }: EtcdPeerOptions): Promise<EtcdPeer> {
+  const client = new EtcdClient(urls);
+  await waitFor(`${name} answers`, () => client.put(Buffer.from('ready'), Buffer.from('1')));
   return {
-    name,
-    version,
     urls,
+    client,
     pids: () => pidsOf(members),
-    put: (key, value) => client.put(key, value),
-    putAll: (pairs) => client.putAll(pairs),
-    watch: (prefix, count, onEvents) => client.watch(prefix, count, onEvents),
     close: async () => {
       client.close();
-      await options.close();
+      await close();
     },
   };
+}
+
+/** Runs a load, and measures the servers' CPU time meanwhile. */
+export async function sampleLoad(peer: EtcdPeer, request: Request, load: Load): Promise<Sample> {
+  const cpuBefore = sumUsage(peer.pids()).cpuSeconds;
+  const { operations: requests, seconds } = await runLoad(request, load);
+  return { requests, seconds, cpuSeconds: sumUsage(peer.pids()).cpuSeconds - cpuBefore };
 }

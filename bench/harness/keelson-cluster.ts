@@ -1,17 +1,14 @@
 /** The replicas of `keelson up`, but plaintext like the peer. */
-import { packageVersion } from '../../base/node/package-info';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { LOCAL_DEFAULTS } from '../../setup/settings/cluster-options';
 import { prepareCluster } from '../../supervisor/start-cluster';
 import { dataPaths, requireClusterFile, type DataPaths } from '../../setup/data-dir/data-directory';
-import type { PROFILES } from '../../runtime/replica/start-replica';
 import { startChild } from '../../supervisor/children/child-process';
 import type { SupervisedChild } from '../../supervisor/children/supervised-child';
-import { THIS_BUILD } from './builds';
 import { etcdPeer, type EtcdPeer } from './etcd-peer';
 
 /** Running replicas. */
-export interface Replicas {
+interface Replicas {
   readonly members: readonly {
     readonly name: string;
     readonly address: string;
@@ -25,12 +22,7 @@ export interface Replicas {
  * Starts replicas, and resolves when they listen. One that exits stays down. Another build's
  * `command` gets this build's flags and environment.
  */
-export async function startReplicas(
-  profile: keyof typeof PROFILES,
-  execPath = process.execPath,
-  replicas = 3,
-  command = THIS_BUILD.command,
-): Promise<Replicas> {
+async function startReplicas(replicas: number, command: string): Promise<Replicas> {
   const workspace = new Workspace('bench');
   const paths = dataPaths(workspace.directory);
   const cluster = await prepareCluster(
@@ -43,12 +35,12 @@ export async function startReplicas(
       logLevel: 'error',
     },
     {
-      profile,
+      profile: 'default',
       nodeArgs: [command],
       log: console.error,
       start: (spec, events) => {
         const args = (): string[] => [...spec.args(), ...plaintextFlags(paths, spec.name)];
-        return startChild({ ...spec, execPath, args }, events);
+        return startChild({ ...spec, args }, events);
       },
     },
   );
@@ -76,15 +68,10 @@ function plaintextFlags(paths: DataPaths, name: string): readonly string[] {
 }
 
 /** Starts replicas to be asked over etcd's API, and waits until they answer. */
-export async function startKeelsonAsEtcd(
-  execPath: string,
-  count: number,
-  command?: string,
-): Promise<EtcdPeer> {
-  const { members, close } = await startReplicas('default', execPath, count, command);
+export async function startKeelsonAsEtcd(count: number, command: string): Promise<EtcdPeer> {
+  const { members, close } = await startReplicas(count, command);
   return etcdPeer({
     name: 'keelson',
-    version: packageVersion(),
     urls: members.map(({ address }) => `http://${address}`),
     members: members.map((member) => member.process),
     close,

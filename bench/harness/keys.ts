@@ -1,11 +1,13 @@
 /** The keys and values that the store is measured with. */
-import type { Pair, StorePeer } from './peer';
+import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
+import type { EtcdClient, Pair } from '../clients/etcd-client';
 import { runLoad } from './workload';
 
 /** 256 bytes. */
 export const VALUE: Uint8Array = new Uint8Array(256).fill(0x61);
 
 const PAIRS_PER_TXN = 100;
+const TXNS_IN_FLIGHT = 4;
 
 /** The beginning of all keys of a group. */
 export function groupPrefix(group: string): Uint8Array {
@@ -17,20 +19,19 @@ export function groupKey(group: string, number: number): Uint8Array {
   return Buffer.from(`/bench/${group}/${String(number).padStart(10, '0')}`);
 }
 
-/** Puts `count` pairs, 100 a transaction; their keys are the first `keys` of the group, in turn. */
-export async function fillGroup(
-  peer: StorePeer,
-  group: string,
-  { count, keys = count, value = VALUE }: { count: number; keys?: number; value?: Uint8Array },
+/** Writes `count` pairs in bulk, and repeats a rejected transaction. Returns the pairs a second. */
+export async function putMany(
+  client: EtcdClient,
+  count: number,
+  pairAt: (at: number) => Pair,
 ): Promise<number> {
-  const txns = Math.ceil(count / PAIRS_PER_TXN);
   const put = (txn: number): Promise<void> => {
-    const pair = (_: unknown, i: number): Pair => [
-      groupKey(group, (txn * PAIRS_PER_TXN + i) % keys),
-      value,
-    ];
-    return peer.putAll(Array.from({ length: PAIRS_PER_TXN }, pair));
+    const first = txn * PAIRS_PER_TXN;
+    const length = Math.min(PAIRS_PER_TXN, count - first);
+    const pairs = Array.from({ length }, (_, i) => pairAt(first + i));
+    return waitFor('the store accepts a transaction', () => client.putAll(pairs));
   };
-  await runLoad(put, { inFlight: 20, requests: txns });
-  return txns * PAIRS_PER_TXN;
+  const requests = Math.ceil(count / PAIRS_PER_TXN);
+  const { seconds } = await runLoad(put, { inFlight: TXNS_IN_FLIGHT, requests });
+  return count / seconds;
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { missingPrograms } from '../../cluster-test/launch/programs';
 import { startApiCluster, type ApiCluster } from '../harness/api-cluster';
 import { THIS_BUILD, type Build } from '../harness/builds';
-import { formatValue, printMachine, type Runtime } from '../harness/comparison';
+import { formatValue, printMachine } from '../harness/comparison';
 import { sumUsage } from '../harness/process-usage';
 import { percentile } from '../harness/workload';
 import { sample, USER } from './measure';
@@ -63,32 +63,29 @@ export const BUILD_PARTS = {
   get: { title: 'GET', requests: 15_000, path: '/api/v1/namespaces/default' },
 } as const satisfies Record<string, Workload>;
 
-/** Prints a table for each Node.js. Returns the exit code. */
+/** Prints a table. Returns the exit code. */
 export async function benchBuilds(
   parts: readonly (keyof typeof BUILD_PARTS)[],
   { beside, rounds }: BuildsOptions,
-  runtimes: readonly Runtime[],
 ): Promise<number> {
   if (beside.length === 0 || missingPrograms('h2load') !== false) {
     console.error('This benchmark needs --beside, and h2load on PATH (Debian: nghttp2-client).');
     return 2;
   }
   const builds = [...beside, THIS_BUILD];
-  for (const runtime of runtimes) {
-    printMachine([runtime]);
-    console.log("| 50 in flight | build | rate | ratio | API server's CPU | other processes' |");
-    console.log(`|${'---|'.repeat(6)}`);
-    const clusters: ApiCluster[] = [];
-    try {
-      for (const { command } of builds)
-        clusters.push(await startApiCluster([USER], { node: [runtime.execPath], command }));
-      for (const part of parts) {
-        const workload = BUILD_PARTS[part];
-        printRows(workload.title, builds, await measureInTurns(clusters, workload, rounds));
-      }
-    } finally {
-      await Promise.all(clusters.map((cluster) => cluster.close()));
+  printMachine();
+  console.log("| 50 in flight | build | rate | ratio | API server's CPU | other processes' |");
+  console.log(`|${'---|'.repeat(6)}`);
+  const clusters: ApiCluster[] = [];
+  try {
+    for (const { command } of builds)
+      clusters.push(await startApiCluster([USER], { node: [process.execPath], command }));
+    for (const part of parts) {
+      const workload = BUILD_PARTS[part];
+      printRows(workload.title, builds, await measureInTurns(clusters, workload, rounds));
     }
+  } finally {
+    await Promise.all(clusters.map((cluster) => cluster.close()));
   }
   return 0;
 }

@@ -10,7 +10,6 @@ import {
   compareRates,
   printComparison,
   printHead,
-  type Runtime,
   type Sample,
 } from '../harness/comparison';
 import type { Amount, Load } from './h2load';
@@ -29,12 +28,10 @@ const FIFTY_IN_FLIGHT = { connections: 5, streams: 10 };
 const WARM_UP = { seconds: 5 };
 /** For the garbage collection and the integrity check that follow a start. */
 const SETTLE_MS = 15_000;
-/** The load before the last idle measurement. */
-const LAST_LOAD = { seconds: 1 };
 const IDLE_SECONDS = 15;
 
 interface Context {
-  /** kube-apiserver, then keelson on each runtime. */
+  /** kube-apiserver, then keelson. */
   readonly clusters: readonly ApiCluster[];
   /** The creates that filled `SMALL`, right after each cluster's start. */
   readonly cold: readonly Sample[];
@@ -54,7 +51,6 @@ export const KUBERNETES_PARTS = {
   list: benchList,
   'large-list': benchLargeList,
   create: benchCreate,
-  'idle-after-load': benchIdleAfterLoad,
 } as const;
 
 /** The programs needed, and where to get them. */
@@ -68,7 +64,6 @@ const PROGRAMS = {
 export async function benchKubernetes(
   parts: readonly (keyof typeof KUBERNETES_PARTS)[],
   seconds: number,
-  runtimes: readonly Runtime[],
 ): Promise<number> {
   if (!printVersions()) return 2;
   const clusters: ApiCluster[] = [];
@@ -80,15 +75,13 @@ export async function benchKubernetes(
     const first: Load = { path: SMALL.path, bodyFile, ...ONE_IN_FLIGHT };
     const cold: Sample[] = [];
     const idleAfterCold: number[] = [];
-    for (const runtime of [undefined, ...runtimes]) {
-      const cluster = await (runtime === undefined
-        ? startKubeApiserver([USER])
-        : startApiCluster([USER], { node: [runtime.execPath] }));
+    for (const start of [startKubeApiserver, startApiCluster]) {
+      const cluster = await start([USER]);
       clusters.push(cluster);
       cold.push(await sample(cluster, first, { requests: SMALL.objects }));
       if (parts.includes('cold')) idleAfterCold.push(await cpuPercent(cluster, IDLE_SECONDS));
     }
-    printHead('kube-apiserver', runtimes);
+    printHead('kube-apiserver');
     const context: Context = {
       clusters,
       cold,
@@ -125,16 +118,6 @@ async function benchIdle({ clusters }: Context): Promise<void> {
   await setTimeout(SETTLE_MS);
   const shares = await Promise.all(clusters.map((each) => cpuPercent(each, IDLE_SECONDS)));
   printShares('idle CPU, at rest', shares);
-}
-
-/** Each cluster's interval starts when its own load ends. */
-async function benchIdleAfterLoad({ clusters, bodyFile }: Context): Promise<void> {
-  const shares: Promise<number>[] = [];
-  for (const cluster of clusters) {
-    await sample(cluster, { path: SCRATCH_PATH, bodyFile, ...FIFTY_IN_FLIGHT }, LAST_LOAD);
-    shares.push(cpuPercent(cluster, IDLE_SECONDS));
-  }
-  printShares('idle CPU, just after load', await Promise.all(shares));
 }
 
 function printShares(title: string, shares: readonly number[]): void {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { THIS_BUILD, type Build } from '../harness/builds';
-import { formatRatio, formatValue, printMachine, runtimeOf } from '../harness/comparison';
+import { formatRatio, formatValue, printMachine } from '../harness/comparison';
 import { median } from '../test-kit/measure';
 import { install, pack } from './install';
 import { measure, ROWS, type Sample, type Side } from './measure';
@@ -55,7 +55,7 @@ function installBuild(root: string, build: Build): readonly Side[] {
 }
 
 function printTable(columns: readonly (Side & { readonly samples: readonly Sample[] })[]): void {
-  printMachine([runtimeOf(process.execPath)]);
+  printMachine();
   console.log(`In parentheses: the figure divided by that of ${PEERS[0].module}.\n`);
   console.log(`| | ${columns.map(({ name }) => name).join(' | ')} |`);
   console.log(`|${'---|'.repeat(columns.length + 1)}`);

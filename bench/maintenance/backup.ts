@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- backup`: what a backup and `HashKV` cost a member of etcd and of `keelson etcd`,
- * and how long each takes to turn etcd's backup into a data directory.
+ * `npm run bench -- backup`: what a backup and `HashKV` cost a member of etcd and of
+ * `keelson etcd`, and how long each takes to turn etcd's backup into a data directory.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -13,10 +13,11 @@ import {
 } from '../../cluster-test/launch/etcd-process';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { EtcdClient } from '../clients/etcd-client';
-import { sidesOf, type Build } from '../harness/builds';
-import { printComparison, printHead, type Result, type Runtime } from '../harness/comparison';
+import { asEtcd, sidesOf, type Build } from '../harness/builds';
+import { printComparison, printHead, type Result } from '../harness/comparison';
+import { putMany } from '../harness/keys';
 import { processUsage } from '../harness/process-usage';
-import { fill } from './data';
+import { keysOf, pairOf } from './data';
 
 const GIB = 2 ** 30;
 /** About what a key and its revisions add to a value. */
@@ -29,11 +30,7 @@ interface Size {
 }
 
 /** Prints a table, and returns the exit code. */
-export async function benchBackup(
-  size: Size,
-  runtimes: readonly Runtime[],
-  beside: readonly Build[],
-): Promise<number> {
+export async function benchBackup(size: Size, beside: readonly Build[]): Promise<number> {
   const version = etcdVersion('etcd');
   if (version === undefined) {
     console.error(
@@ -49,17 +46,12 @@ export async function benchBackup(
     const restore = ['snapshot', 'restore', pathOf('etcd.db'), '--name=default', '--data-dir'];
     const backups = [await backUp({ command: 'etcd' }, size, pathOf('etcd.db'))];
     const restores = [await timed(restorer, [...restore, pathOf('etcd')])];
-    const sides = sidesOf(beside, runtimes);
-    for (const [index, { execPath, command }] of sides.entries()) {
-      const launch = { command: execPath, leadingArgs: [command, 'etcd'] };
-      backups.push(await backUp(launch, size, pathOf(`${index}.db`)));
-      restores.push(await timed(execPath, [command, ...restore, pathOf(String(index))]));
+    const sides = sidesOf(beside);
+    for (const [index, { command }] of sides.entries()) {
+      backups.push(await backUp(asEtcd(command), size, pathOf(`${index}.db`)));
+      restores.push(await timed(process.execPath, [command, ...restore, pathOf(String(index))]));
     }
-    printHead(
-      `etcd ${version}`,
-      runtimes,
-      sides.map(({ name }) => name),
-    );
+    printHead(`etcd ${version}`, sides);
     const rows = {
       backup: backups.map(({ backup }) => backup),
       "backup: the member's CPU": backups.map(({ backup }) => ({ value: backup.cpu ?? 0 })),
@@ -87,9 +79,9 @@ async function backUp(
   ];
   const plan = await planEtcdCluster(1);
   const member = await startMember(plan, 0, { ...launch, flags, isOnDisk: true });
-  const client = new EtcdClient([member.url], 1);
+  const client = new EtcdClient([member.url]);
   try {
-    await fill(client, gib * GIB, valueBytes);
+    await putMany(client, keysOf(gib * GIB, valueBytes), (at) => pairOf(at, valueBytes));
     const cpuSeconds = (): number => processUsage(member.process.pid).cpuSeconds;
     const before = cpuSeconds();
     const save = [`--endpoints=${member.url}`, '--command-timeout=1h', 'snapshot', 'save', file];

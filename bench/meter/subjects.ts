@@ -55,7 +55,7 @@ export const WORK_PARTS: Readonly<
 
 function calls(request: (client: EtcdClient, number: number) => Promise<void>): PrepareLoad {
   return async (urls) => {
-    const client = new EtcdClient(urls, 1);
+    const client = new EtcdClient(urls);
     await client.put(groupKey('work', 0), VALUE);
     let number = 0;
     return { request: () => request(client, ++number), close: () => client.close() };
@@ -73,7 +73,7 @@ async function startStore(
     leadingArgs,
     flags: [LARGE_QUOTA],
   });
-  const clients = members.map(({ url }) => new EtcdClient([url], 1));
+  const clients = members.map(({ url }) => new EtcdClient([url]));
   const leads = await Promise.all(clients.map((each) => each.isLeader()));
   for (const each of clients) each.close();
   const load = await prepare(members.filter((_, i) => leads[i]).map(({ url }) => url));

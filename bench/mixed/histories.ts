@@ -2,9 +2,8 @@
 import { keyAfter, prefixRangeEnd } from '../../base/encoding/bytes';
 import { KV } from '../../store/etcd/proto';
 import type { Revision } from '../../store/kv';
-import { MethodClient } from '../etcd/method-client';
-import { groupKey, groupPrefix } from '../harness/keys';
-import { runLoad } from '../harness/workload';
+import { EtcdClient } from '../clients/etcd-client';
+import { groupKey, groupPrefix, putMany } from '../harness/keys';
 import { expectCount } from './subject';
 
 /** Every key is written once, and every `step`th key `versions` times. */
@@ -32,29 +31,19 @@ export const HISTORIES = {
 /** With small values, the time of a read is that of finding its versions. */
 export const SMALL_VALUE = new Uint8Array(100).fill(0x61);
 
-const PAIRS_PER_TXN = 100;
-const TXNS_IN_FLIGHT = 10;
-
 /** Writes a history, in rounds over its keys. */
 export async function writeHistory(
   urls: readonly string[],
   history: History,
 ): Promise<WrittenHistory> {
   const { group, keys, step, versions } = history;
-  const client = new MethodClient(urls, KV.txn);
+  const client = new EtcdClient(urls);
   const oldVersion = Math.ceil(versions / 2);
   let oldRevision = 0;
   for (let version = 1; version <= versions; version++) {
     const stride = version === 1 ? 1 : step;
-    const put = async (txn: number): Promise<void> => {
-      const success = Array.from({ length: PAIRS_PER_TXN }, (_, i) => {
-        const key = groupKey(group, (txn * PAIRS_PER_TXN + i) * stride);
-        return { requestPut: { key, value: SMALL_VALUE } };
-      });
-      const { header } = await client.call({ success });
-      if (version === oldVersion) oldRevision = Math.max(oldRevision, header?.revision ?? 0);
-    };
-    await runLoad(put, { inFlight: TXNS_IN_FLIGHT, requests: keys / stride / PAIRS_PER_TXN });
+    await putMany(client, keys / stride, (at) => [groupKey(group, at * stride), SMALL_VALUE]);
+    if (version === oldVersion) oldRevision = await client.revision();
   }
   client.close();
   return { ...history, oldRevision: oldRevision as Revision, oldVersion };
@@ -66,9 +55,12 @@ export async function writeDeleted(
   history: History,
 ): Promise<WrittenHistory> {
   await writeHistory(urls, history);
-  const client = new MethodClient(urls, KV.deleteRange);
+  const client = new EtcdClient(urls);
   const key = groupPrefix(history.group);
-  const { header, deleted } = await client.call({ key, rangeEnd: prefixRangeEnd(key) });
+  const { header, deleted } = await client.ask(KV.deleteRange, {
+    key,
+    rangeEnd: prefixRangeEnd(key),
+  });
   client.close();
   expectCount('keys', deleted, history.keys);
   const oldRevision = ((header?.revision ?? 0) - 1) as Revision;
@@ -87,12 +79,12 @@ export class HistoryReader {
   readonly #client;
 
   constructor(urls: readonly string[]) {
-    this.#client = new MethodClient(urls, KV.range);
+    this.#client = new EtcdClient(urls);
   }
 
   async get(history: WrittenHistory, { isOld = false }: Listing = {}): Promise<void> {
     const { revision, version } = pointOf(history, isOld);
-    const { kvs } = await this.#client.call({ key: groupKey(history.group, 0), revision });
+    const { kvs } = await this.#client.ask(KV.range, { key: groupKey(history.group, 0), revision });
     expectCount('versions', kvs[0]?.version ?? 0, version);
   }
 
@@ -100,7 +92,7 @@ export class HistoryReader {
     const key = groupPrefix(history.group);
     const { revision } = pointOf(history, isOld);
     const request = { key, rangeEnd: prefixRangeEnd(key), revision, countOnly: true };
-    expectCount('keys', (await this.#client.call(request)).count, history.keys);
+    expectCount('keys', (await this.#client.ask(KV.range, request)).count, history.keys);
   }
 
   /** As kube-apiserver does, later pages ask for the revision of the first. */
@@ -112,7 +104,7 @@ export class HistoryReader {
     const rangeEnd = prefixRangeEnd(key);
     let count = 0;
     for (;;) {
-      const page = await this.#client.call({ key, rangeEnd, revision, limit, keysOnly });
+      const page = await this.#client.ask(KV.range, { key, rangeEnd, revision, limit, keysOnly });
       for (const { version } of page.kvs) {
         expectCount('versions', version, count++ % history.step === 0 ? point.version : 1);
       }

@@ -7,17 +7,15 @@ import { availableParallelism } from 'node:os';
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { startApiCluster } from '../harness/api-cluster';
-import { sidesOf, type Build, type ClusterRun } from '../harness/builds';
+import { asEtcd, sidesOf, type Build, type ClusterRun } from '../harness/builds';
 import {
   formatRatio,
   formatValue,
   printCells,
   printColumns,
   printMachine,
-  type Runtime,
 } from '../harness/comparison';
-import { writeDuring } from '../harness/steady-load';
-import { runLoad } from '../harness/workload';
+import { runAtRate, runLoad } from '../harness/workload';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
 import { USER } from '../kubernetes/measure';
 import { apiSubject } from './api-subject';
@@ -28,7 +26,7 @@ import type { MixedSubject } from './subject';
 interface Part {
   readonly peer: string;
   /** Starts a build of keelson, or else the peer. */
-  readonly start: (members: number, side?: Build & Runtime) => Promise<MixedSubject>;
+  readonly start: (members: number, side?: Build) => Promise<MixedSubject>;
   /** The writes that find the best rate. */
   readonly burst: { readonly inFlight: number; readonly requests: number };
 }
@@ -55,7 +53,6 @@ const LOOPS_PER_CORE = { quiet: 0, busy: 2 } as const;
 export async function benchMixed(
   parts: readonly (keyof typeof MIXED_PARTS)[],
   { members, seconds, beside }: ClusterRun,
-  runtimes: readonly Runtime[],
   rows: RegExp,
 ): Promise<number> {
   const version = etcdVersion('etcd');
@@ -63,10 +60,10 @@ export async function benchMixed(
     console.error('This benchmark needs etcd on PATH.');
     return 2;
   }
-  printMachine(runtimes);
+  printMachine();
   console.log(`etcd ${version}. A cell gives the time when idle, and then beside writes.`);
   console.log("The ratios divide the last side's time beside writes, so lower is better.");
-  const sides = sidesOf(beside, runtimes);
+  const sides = sidesOf(beside);
   for (const key of parts) {
     if (key === 'api' && spawnSync('kube-apiserver', ['--version']).status !== 0) {
       console.error('Skipped the part api, which needs kube-apiserver on PATH.');
@@ -105,9 +102,8 @@ async function printTable(
   let rate = 0;
   // The bursts also keep the stores equally large.
   for (const { write } of subjects.values()) {
-    const startMs = performance.now();
-    await runLoad(write, burst);
-    rate = (1_000 * burst.requests) / (performance.now() - startMs) / 2;
+    const burstRun = await runLoad(write, burst);
+    rate = burstRun.operations / burstRun.seconds / 2;
   }
   const names = [...subjects.keys()];
   const ratios = ['idle', ...names.slice(0, -1)].map((name) => `to ${name}`);
@@ -134,9 +130,12 @@ async function measure(
   const read = reads[title];
   if (read === undefined) return undefined;
   const idle = await medianMs(read, seconds);
-  const measured = medianMs(read, seconds);
-  const { failures } = await writeDuring([write], rate, measured);
-  return { idle, besideWrites: await measured, failures };
+  const stop = new AbortController();
+  const [besideWrites, failures] = await Promise.all([
+    medianMs(read, seconds).finally(() => stop.abort()),
+    runAtRate(write, rate, stop.signal),
+  ]);
+  return { idle, besideWrites, failures };
 }
 
 async function medianMs(read: () => Promise<void>, seconds: number): Promise<number> {
@@ -165,7 +164,7 @@ function storePart(prepare: PrepareReads): Part {
   return {
     peer: 'etcd',
     start: (members, side) => {
-      const launch = side && { command: side.execPath, leadingArgs: [side.command, 'etcd'] };
+      const launch = side && asEtcd(side.command);
       return startStoreSubject(prepare, launch ?? { command: 'etcd' }, members);
     },
     burst: { inFlight: 100, requests: 10_000 },
@@ -173,8 +172,9 @@ function storePart(prepare: PrepareReads): Part {
 }
 
 /** Both API servers have three members. */
-async function startApi(_members: number, side?: Build & Runtime): Promise<MixedSubject> {
+async function startApi(_members: number, side?: Build): Promise<MixedSubject> {
   if (side === undefined) return apiSubject(await startKubeApiserver([USER]));
-  const { command, execPath } = side;
-  return apiSubject(await startApiCluster([USER], { command, node: [execPath] }));
+  return apiSubject(
+    await startApiCluster([USER], { command: side.command, node: [process.execPath] }),
+  );
 }

@@ -2,9 +2,7 @@
 import { WsNetwork } from '../../base/node';
 import type { EtcdOptions } from '../../cluster-test/launch/etcd-process';
 import { storeUsage } from '../../admin/usage/usage';
-import { KV } from '../../store/etcd/proto';
 import { EtcdClient } from '../clients/etcd-client';
-import { MethodClient } from '../etcd/method-client';
 import { startEtcdMembers } from '../harness/etcd-cluster';
 import { groupKey, groupPrefix } from '../harness/keys';
 import { catchUps, type StoreLoad } from '../updates/store-loads';
@@ -33,13 +31,11 @@ export async function startStoreSubject(
   const members = await startEtcdMembers(memberCount, launch);
   const urls = members.map(({ url }) => url);
   const { reads, close } = await prepare(urls);
-  const writer = new MethodClient(urls, KV.put);
+  const writer = new EtcdClient(urls);
   let writes = 0;
   return {
     reads,
-    write: async () => {
-      await writer.call({ key: groupKey('other', writes++ % WRITTEN_KEYS), value: SMALL_VALUE });
-    },
+    write: () => writer.put(groupKey('other', writes++ % WRITTEN_KEYS), SMALL_VALUE),
     close: async () => {
       writer.close();
       await close();
@@ -77,7 +73,7 @@ export const rangeReads: PrepareReads = async (urls) => {
 /** Reads of all versions in a store. */
 export const wholeReads: PrepareReads = async (urls) => {
   const long = await writeHistory(urls, HISTORIES.long);
-  const client = new EtcdClient(urls.slice(0, 1), 1);
+  const client = new EtcdClient(urls.slice(0, 1));
   const access = {
     network: new WsNetwork({ security: { kind: 'plaintext' } }),
     endpoints: urls.map((url) => new URL(url).host),
@@ -127,7 +123,7 @@ function oldReads(reader: HistoryReader, { deleted, short, long, heartbeats }: W
 
 async function leaseKeys(urls: readonly string[]): Promise<StoreLoad> {
   const { txns, keysPerTxn, ttlSeconds } = LEASE;
-  const client = new EtcdClient(urls, 1);
+  const client = new EtcdClient(urls);
   const leaseId = await client.grant(ttlSeconds);
   for (let txn = 0; txn < txns; txn++) {
     const keys = Array.from({ length: keysPerTxn }, (_, i) => groupKey(`leased-${txn}`, i));

@@ -12,8 +12,8 @@ const WARM_SECONDS = 15;
 const MEASURED_SECONDS = 15;
 
 /** Starts `keelson up` with these flags, and lets a small cluster renew as fast as it can. */
-export async function measureCapacity(execPath: string, flags: readonly string[]): Promise<number> {
-  const api = await startApiCluster(LOAD_USERS, { node: [execPath] }, flags);
+export async function measureCapacity(flags: readonly string[]): Promise<number> {
+  const api = await startApiCluster(LOAD_USERS, { node: [process.execPath] }, flags);
   const load = new KubeletLoad(api.target, { nodes: NODES, pods: PODS_PER_NODE * NODES });
   try {
     await load.fill();

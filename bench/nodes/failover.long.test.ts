@@ -16,7 +16,6 @@ t.test(
       nodes: NODES,
       pods: NODES,
       events: 0,
-      execPath: process.execPath,
       controllerManagerFlags: [
         '--controllers=node-lifecycle-controller',
         '--leader-elect=false',

@@ -7,10 +7,10 @@ import type { ProcessCluster } from '../../cluster-test/launch/process-cluster';
 import { missingPrograms } from '../../cluster-test/launch/programs';
 import { startApiCluster } from '../harness/api-cluster';
 import { sidesOf, THIS_BUILD, type Build } from '../harness/builds';
-import { formatValue, printMachine, type Runtime } from '../harness/comparison';
+import { formatValue, printMachine } from '../harness/comparison';
 import { measureCapacity } from './capacity';
 import { startEventFlood, type FloodResult } from './event-flood';
-import { KubeletLoad, KUBELETS, LOAD_USERS, RENEW_SECONDS, type PhaseResult } from './kubelet-load';
+import { KubeletLoad, KUBELETS, LOAD_USERS, type PhaseResult } from './kubelet-load';
 import type { NodesOptions } from './measure';
 import { CONTROLLER_MANAGER, NodeJudge } from './node-judge';
 import type { WatchCounts } from './pod-watch';
@@ -26,7 +26,6 @@ export interface Stage {
 
 /** The cluster, and what happens to it. */
 export interface FailoverPlan extends Omit<NodesOptions, 'seconds'> {
-  readonly execPath: string;
   /** The `keelson` command of another build. */
   readonly command?: string;
   readonly controllerManagerFlags: readonly string[];
@@ -37,7 +36,6 @@ export interface FailoverPlan extends Omit<NodesOptions, 'seconds'> {
 
 /** The flags of the benchmark. */
 export interface FailoverOptions extends NodesOptions {
-  readonly faults: number;
   /** Replaces `nodes` and `pods` by a size that takes this share of the machine's capacity. */
   readonly share: number | undefined;
 }
@@ -90,7 +88,7 @@ export function signalApiServer(
 export async function measureFailover(plan: FailoverPlan): Promise<FailoverResult> {
   const api = await startApiCluster(
     [...LOAD_USERS, CONTROLLER_MANAGER],
-    { node: [plan.execPath], command: plan.command ?? THIS_BUILD.command },
+    { node: [process.execPath], command: plan.command ?? THIS_BUILD.command },
     CLUSTER_FLAGS,
   );
   const load = new KubeletLoad(api.target, plan);
@@ -188,19 +186,18 @@ export function problemsOf(result: FailoverResult, nodes: number): readonly stri
   ].filter((problem) => problem !== false);
 }
 
-/** Prints a table for each build and Node.js. Returns the exit code, which is 1 after a problem. */
+/** Prints a table for each build. Returns the exit code, which is 1 after a problem. */
 export async function benchNodesFailover(
-  { faults, share, ...given }: FailoverOptions,
-  runtimes: readonly Runtime[],
+  { share, ...given }: FailoverOptions,
   beside: readonly Build[],
 ): Promise<number> {
   if (missingPrograms('kube-controller-manager') !== false) {
     console.error('This benchmark needs kube-controller-manager on PATH.');
     return 2;
   }
-  printMachine(runtimes);
-  const budget = share === undefined ? undefined : await measureBudget(share, runtimes);
-  const size = budget && sizeFor(budget, given.renewSeconds ?? RENEW_SECONDS);
+  printMachine();
+  const budget = share === undefined ? undefined : await measureBudget(share);
+  const size = budget && sizeFor(budget);
   const options = { ...given, ...size };
   const { seconds } = options;
   const stages = [
@@ -214,15 +211,15 @@ export async function benchNodesFailover(
     },
     { name: 'the other is killed', seconds: 2 * seconds, inject: signalApiServer(1, 'SIGKILL') },
     { name: 'the first hangs', seconds: 2 * seconds, inject: signalApiServer(0, 'SIGSTOP') },
-  ].slice(0, 1 + faults);
+  ];
   let exitCode = 0;
-  for (const { name: side, command, execPath } of sidesOf(beside, runtimes)) {
+  for (const { name: side, command } of sidesOf(beside)) {
     // keelson's own controller publishes the CA, which this one is not given.
     const controllerManagerFlags = ['--controllers=*,-root-ca-certificate-publisher-controller'];
     const startMs = performance.now();
     const onStep = (name: string): void =>
       console.error(`${Math.round((performance.now() - startMs) / 1000)} s: ${name}`);
-    const plan = { ...options, execPath, command, controllerManagerFlags, stages, onStep };
+    const plan = { ...options, command, controllerManagerFlags, stages, onStep };
     const result = await measureFailover(plan);
     print(`${side}, ${describeSize(options, budget)}`, result);
     for (const problem of problemsOf(result, options.nodes)) {
@@ -233,9 +230,9 @@ export async function benchNodesFailover(
   return exitCode;
 }
 
-/** Measures this build on the first Node.js only, so that all sides get the same load. */
-async function measureBudget(share: number, runtimes: readonly Runtime[]): Promise<Budget> {
-  const capacity = await measureCapacity(runtimes[0]?.execPath ?? process.execPath, CLUSTER_FLAGS);
+/** Measures this build only, so that all sides get the same load. */
+async function measureBudget(share: number): Promise<Budget> {
+  const capacity = await measureCapacity(CLUSTER_FLAGS);
   console.error(`The capacity is ${formatValue(capacity)} renewals/s.`);
   return { capacity, share };
 }

@@ -14,8 +14,6 @@ import { PodWatch, type Pod, type WatchCounts } from './pod-watch';
 export interface ClusterSize {
   readonly nodes: number;
   readonly pods: number;
-  /** The time between a Node's renewals. A kubelet's default is 10. */
-  readonly renewSeconds?: number;
 }
 
 /** What the clients saw during one `run`. */
@@ -117,8 +115,8 @@ export class KubeletLoad {
 
   /** Sends the load. With `hasLists`, a controller also lists all Pods' metadata once a round. */
   async run(seconds: number, { hasLists = false } = {}): Promise<PhaseResult> {
-    const { nodes, renewSeconds = RENEW_SECONDS } = this.#size;
-    const gapMs = (renewSeconds * 1000) / nodes;
+    const { nodes } = this.#size;
+    const gapMs = (RENEW_SECONDS * 1000) / nodes;
     const renewals: Promise<boolean>[] = [];
     const changes: Promise<boolean>[] = [];
     const lists: Promise<boolean>[] = [];

@@ -3,8 +3,8 @@
  * members and then on `keelson up`.
  */
 import { startApiCluster, type ApiCluster } from '../harness/api-cluster';
-import type { Build } from '../harness/builds';
-import { formatValue, nameOn, printMachine, type Runtime } from '../harness/comparison';
+import { sidesOf, type Build } from '../harness/builds';
+import { formatValue, printMachine } from '../harness/comparison';
 import { printControlPlaneVersions } from '../harness/control-plane';
 import { startKubeApiserver } from '../kubernetes/kube-apiserver';
 import { LOAD_USERS } from './kubelet-load';
@@ -20,10 +20,10 @@ export const NODES_PARTS = {
   'kube-apiserver': (): readonly Side[] => [
     { name: 'kube-apiserver', start: () => startKubeApiserver(LOAD_USERS) },
   ],
-  keelson: (runtimes: readonly Runtime[]): readonly Side[] =>
-    runtimes.map((runtime) => ({
-      name: nameOn(runtime, runtimes),
-      start: () => startApiCluster(LOAD_USERS, { node: [runtime.execPath] }),
+  keelson: (beside: readonly Build[]): readonly Side[] =>
+    sidesOf(beside).map(({ name, command }) => ({
+      name,
+      start: () => startApiCluster(LOAD_USERS, { node: [process.execPath], command }),
     })),
 } as const;
 
@@ -60,20 +60,14 @@ const FLOOD_ROWS: typeof ROWS = [
 export async function benchNodes(
   parts: readonly (keyof typeof NODES_PARTS)[],
   options: NodesOptions,
-  runtimes: readonly Runtime[],
   beside: readonly Build[],
 ): Promise<number> {
   const hasPeer = parts.includes('kube-apiserver');
   if (hasPeer && !printControlPlaneVersions()) return 2;
-  printMachine(runtimes);
-  const node = [runtimes[0]?.execPath ?? process.execPath] as const;
+  printMachine();
   const sides = [
     ...(hasPeer ? NODES_PARTS['kube-apiserver']() : []),
-    ...beside.map(({ name, command }) => ({
-      name: `keelson ${name}`,
-      start: () => startApiCluster(LOAD_USERS, { node, command }),
-    })),
-    ...(parts.includes('keelson') ? NODES_PARTS.keelson(runtimes) : []),
+    ...(parts.includes('keelson') ? NODES_PARTS.keelson(beside) : []),
   ];
   const results: NodesResult[] = [];
   for (const { start } of sides) {

@@ -3,16 +3,15 @@ import { describeSize, sizeFor } from './sizing';
 
 t.test('the Nodes renew at the given share of the capacity', (t) => {
   const budget = { capacity: 1_000, share: 0.2 };
-  t.strictSame(sizeFor(budget, 10), { nodes: 2_000, pods: 6_000, renewSeconds: 10 });
-  t.equal(sizeFor(budget, 5).nodes, 1_000, 'fewer Nodes that renew more often');
-  t.equal(sizeFor({ capacity: 1_234, share: 0.2 }, 10).nodes, 2_500, 'two digits');
-  t.equal(sizeFor({ capacity: 1.3, share: 0.2 }, 10).nodes, 3, 'whole Nodes');
+  t.strictSame(sizeFor(budget), { nodes: 2_000, pods: 6_000 });
+  t.equal(sizeFor({ capacity: 1_234, share: 0.2 }).nodes, 2_500, 'two digits');
+  t.equal(sizeFor({ capacity: 1.3, share: 0.2 }).nodes, 3, 'whole Nodes');
   t.end();
 });
 
 t.test('a machine that sustains nothing gets no size', (t) => {
-  t.throws(() => sizeFor({ capacity: 0, share: 0.2 }, 10), /less than one Node/);
-  t.throws(() => sizeFor({ capacity: NaN, share: 0.2 }, 10), /less than one Node/);
+  t.throws(() => sizeFor({ capacity: 0, share: 0.2 }), /less than one Node/);
+  t.throws(() => sizeFor({ capacity: NaN, share: 0.2 }), /less than one Node/);
   t.end();
 });
 

@@ -1,6 +1,6 @@
 /** Turns a machine's capacity into the size of a cluster that uses a share of it. */
 import { formatValue } from '../harness/comparison';
-import type { ClusterSize } from './kubelet-load';
+import { RENEW_SECONDS, type ClusterSize } from './kubelet-load';
 
 /** As in the default size of the benchmark. */
 export const PODS_PER_NODE = 3;
@@ -14,14 +14,14 @@ export interface Budget {
   readonly share: number;
 }
 
-/** The cluster whose renewals take the budget, if each Node renews every `renewSeconds`. */
-export function sizeFor({ capacity, share }: Budget, renewSeconds: number): ClusterSize {
-  const exact = capacity * share * renewSeconds;
+/** The cluster whose renewals take the budget. */
+export function sizeFor({ capacity, share }: Budget): ClusterSize {
+  const exact = capacity * share * RENEW_SECONDS;
   if (!(exact >= 1)) {
     throw new Error(`A share of ${share} of ${capacity} renewals/s is less than one Node.`);
   }
   const nodes = Math.round(Number(exact.toPrecision(DIGITS)));
-  return { nodes, pods: PODS_PER_NODE * nodes, renewSeconds };
+  return { nodes, pods: PODS_PER_NODE * nodes };
 }
 
 /** A size for the head of a table, with the budget that it follows from. */

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeAssets } from '../../testing/envtest/assets';
-import { printComparison, printHead, runtimeOf, type Comparison } from '../harness/comparison';
+import { printComparison, printHead, type Comparison } from '../harness/comparison';
 import { printControlPlaneVersions, startControlPlane } from '../harness/control-plane';
 import { percentile } from '../harness/workload';
 import { coldConvertedList, repeatedConvertedList } from './converted-list';
@@ -42,7 +42,7 @@ export async function benchOperators(
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-  printHead('kube-apiserver', [runtimeOf(process.execPath)]);
+  printHead('kube-apiserver');
   for (const result of results) printComparison(comparisonOf(result));
   return 0;
 }

@@ -1,10 +1,22 @@
 /** One load on one cluster, and what another client sees meanwhile. */
+import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { KV } from '../../store/etcd/proto';
 import { EtcdClient } from '../clients/etcd-client';
+import { ConnectionLost } from '../clients/grpc-connection';
 import type { EtcdPeer } from '../harness/etcd-peer';
 import { groupKey, VALUE } from '../harness/keys';
 import { processUsage } from '../harness/process-usage';
-import { Writers, type WriterOptions } from './writers';
+import { runLoad, type Load, type Request } from '../harness/workload';
+
+/** How many writers there are, and their pace. */
+export type Writers = Pick<Load, 'inFlight' | 'intervalMs'>;
+
+interface Counts {
+  acknowledged: number;
+  /** Rejected, timed out or acknowledged too late. */
+  failed: number;
+}
 
 /** The figures of one load. */
 export interface OverloadResult {
@@ -25,32 +37,41 @@ export interface OverloadResult {
 const WARM_UP_MS = 8_000;
 const PROBE_INTERVAL_MS = 200;
 const LEASE_SECONDS = 60;
+const VALUE_BYTES = 100_000;
+/** A response after the deadline does not count. */
+const WRITERS_CLIENT = { connections: 4, timeoutSeconds: 10 };
 
 /** Runs the writers, and measures for `seconds` once they are warm. */
 export async function measureOverload(
   peer: EtcdPeer,
-  load: WriterOptions,
+  writers: Writers,
   seconds: number,
 ): Promise<OverloadResult> {
-  const client = new EtcdClient(peer.urls, 1);
-  const probes = await probesOf(peer, client);
+  const { client } = peer;
+  const probes = await probesOf(peer);
   const before = { term: await client.term(), revision: await client.revision() };
-  const writers = new Writers(peer.urls, load);
+  const writing = new EtcdClient(peer.urls, WRITERS_CLIENT);
+  const counts = { acknowledged: 0, failed: 0 };
+  const stop = new AbortController();
+  const load = runLoad(countedPuts(writing, counts), { ...writers, signal: stop.signal });
+  // The load ends early only if a connection fails.
+  const during = <T>(work: Promise<T>): Promise<T> => Promise.race([work, load.then(() => work)]);
   try {
-    await Promise.race([sleep(WARM_UP_MS), writers.broken]);
-    const { acknowledged, failed } = writers;
+    await during(sleep(WARM_UP_MS));
+    const { acknowledged, failed } = counts;
     const over = AbortSignal.timeout(seconds * 1_000);
     const probing = Promise.all(probes.all.map((probe) => slowestOf(probe, over)));
     const startMs = performance.now();
-    const memoryBytes = await Promise.race([peakMemory(peer, over), writers.broken]);
+    const memoryBytes = await during(peakMemory(peer, over));
     const measured = (performance.now() - startMs) / 1_000;
-    const acknowledgedPerSecond = (writers.acknowledged - acknowledged) / measured;
-    const failedPerSecond = (writers.failed - failed) / measured;
-    await Promise.race([writers.finish(), writers.broken]);
+    const acknowledgedPerSecond = (counts.acknowledged - acknowledged) / measured;
+    const failedPerSecond = (counts.failed - failed) / measured;
+    stop.abort();
+    await load;
     const slowestMs = await probing;
     const applied = (await drainedRevision(client)) - before.revision - probes.puts();
     const elections = (await client.term()) - before.term;
-    const unacknowledged = applied - writers.acknowledged;
+    const unacknowledged = applied - counts.acknowledged;
     return {
       acknowledgedPerSecond,
       failedPerSecond,
@@ -60,9 +81,24 @@ export async function measureOverload(
       slowestMs,
     };
   } finally {
-    writers.close();
-    client.close();
+    stop.abort();
+    writing.close();
   }
+}
+
+/** Puts of new keys, which all share one encoded value. */
+function countedPuts(client: EtcdClient, counts: Counts): Request {
+  const rest = Buffer.from(KV.put.request.encode({ value: randomBytes(VALUE_BYTES) }));
+  return async (sequence) => {
+    const deadlineMs = performance.now() + WRITERS_CLIENT.timeoutSeconds * 1_000;
+    try {
+      await client.send(KV.put, { key: groupKey('overload', sequence) }, { rest });
+      counts[performance.now() <= deadlineMs ? 'acknowledged' : 'failed'] += 1;
+    } catch (error) {
+      if (error instanceof ConnectionLost) throw error;
+      counts.failed += 1;
+    }
+  };
 }
 
 interface Probes {
@@ -71,7 +107,7 @@ interface Probes {
   readonly puts: () => number;
 }
 
-async function probesOf({ urls }: EtcdPeer, client: EtcdClient): Promise<Probes> {
+async function probesOf({ urls, client }: EtcdPeer): Promise<Probes> {
   let checks = 0;
   let puts = 0;
   const health = async (): Promise<void> => {

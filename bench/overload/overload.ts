@@ -5,23 +5,16 @@
  */
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import { sidesOf, type ClusterRun } from '../harness/builds';
-import { printMachine, type Runtime } from '../harness/comparison';
+import { printCells, printColumns, printMachine } from '../harness/comparison';
 import { startEtcd } from '../harness/etcd-cluster';
 import type { EtcdPeer } from '../harness/etcd-peer';
 import { startKeelsonAsEtcd } from '../harness/keelson-cluster';
-import { measureOverload, type OverloadResult } from './measure';
-import type { WriterOptions } from './writers';
+import { measureOverload, type OverloadResult, type Writers } from './measure';
 
-/** The size of the values, and how many writers keep a cluster busy with them. */
-export const OVERLOAD_PARTS = {
-  '1kb': { valueBytes: 1_000, writers: 600 },
-  '100kb': { valueBytes: 100_000, writers: 48 },
-  '1mb': { valueBytes: 1_000_000, writers: 12 },
-} as const;
-
+/** So many writers keep a cluster busy. */
+const WRITERS = 48;
 const MULTIPLES = [2, 10];
 const HEAD = [
-  'values',
   'store',
   'writers',
   'acknowledged',
@@ -39,49 +32,40 @@ interface Side {
 }
 
 /** Runs the comparison and prints it; returns the exit code. */
-export async function benchOverload(
-  parts: readonly (keyof typeof OVERLOAD_PARTS)[],
-  { seconds, members, beside }: ClusterRun,
-  runtimes: readonly Runtime[],
-): Promise<number> {
+export async function benchOverload({ seconds, members, beside }: ClusterRun): Promise<number> {
   const version = etcdVersion('etcd');
   if (version === undefined) {
     console.error('This benchmark needs etcd on PATH (Debian: etcd-server, Homebrew: etcd).');
     return 2;
   }
   const sides: readonly Side[] = [
-    { name: `etcd ${version}`, start: () => startEtcd(version, members) },
-    ...sidesOf(beside, runtimes).map(({ name, execPath, command }) => ({
+    { name: `etcd ${version}`, start: () => startEtcd(members) },
+    ...sidesOf(beside).map(({ name, command }) => ({
       name,
-      start: () => startKeelsonAsEtcd(execPath, members, command),
+      start: () => startKeelsonAsEtcd(members, command),
     })),
   ];
-  printMachine(runtimes);
-  console.log(`| ${HEAD.join(' | ')} |\n|${'---|'.repeat(HEAD.length)}`);
-  for (const part of new Set(parts)) for (const side of sides) await benchSide(part, side, seconds);
+  printMachine();
+  printColumns(HEAD);
+  for (const side of sides) await benchSide(side, seconds);
   return 0;
 }
 
-async function benchSide(
-  part: keyof typeof OVERLOAD_PARTS,
-  side: Side,
-  seconds: number,
-): Promise<void> {
-  const { valueBytes, writers } = OVERLOAD_PARTS[part];
-  const measure = async (load: Omit<WriterOptions, 'valueBytes'>): Promise<OverloadResult> => {
+async function benchSide(side: Side, seconds: number): Promise<void> {
+  const measure = async (writers: Writers): Promise<OverloadResult> => {
     const peer = await side.start();
-    return measureOverload(peer, { ...load, valueBytes }, seconds).finally(() => peer.close());
+    return measureOverload(peer, writers, seconds).finally(() => peer.close());
   };
-  const capacity = await measure({ writers, intervalMs: 0 });
-  const rows = new Map([[`${writers} without a pause`, capacity]]);
+  const capacity = await measure({ inFlight: WRITERS });
+  const rows = new Map([[`${WRITERS} without a pause`, capacity]]);
   for (const multiple of MULTIPLES) {
     const offered = Math.ceil(multiple * capacity.acknowledgedPerSecond);
-    const result = await measure({ writers: offered, intervalMs: 1_000 });
+    const result = await measure({ inFlight: offered, intervalMs: 1_000 });
     rows.set(`${whole(offered)}, ${multiple} x`, result);
   }
   const best = Math.max(...[...rows.values()].map((each) => each.acknowledgedPerSecond));
   for (const [offered, result] of rows) {
-    console.log(`| ${[part, side.name, offered, ...cellsOf(result, best)].join(' | ')} |`);
+    printCells([side.name, offered, ...cellsOf(result, best)]);
   }
 }
 

@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { packageRoot } from '../../base/node/package-info';
-import { argumentsOf, commandsOf, tablesOf, withMeasurement } from './page-text';
+import { planBenchmark } from '../benchmarks';
+import { parseFlags } from '../flags';
+import { argumentsOf, commandsNamed, commandsOf, tablesOf, withMeasurement } from './page-text';
 
 const table = (cell: string): string => `| figure |\n|---|\n| ${cell} |`;
 const pageOf = (...paragraphs: readonly string[]): string => `${paragraphs.join('\n\n')}\n`;
@@ -14,6 +16,7 @@ const B = '`npm run bench -- b` (needs b)';
 const C = '`npm run bench -- c`';
 const OLD = table('old');
 const NEW = table('new');
+const REAL_PAGE = readFileSync(join(packageRoot(), 'docs/reference/benchmarks.md'), 'utf8');
 
 t.test('a table is never labelled with a build that did not measure it', (t) => {
   const prose = ['`npm run bench -- d` has no table here.', table('written')];
@@ -48,14 +51,34 @@ t.test('only the tables of a whole output are taken', (t) => {
   t.end();
 });
 
-t.test('each table of figures in the real page stands under a command', (t) => {
-  const page = readFileSync(join(packageRoot(), 'docs/performance.md'), 'utf8');
-  const emptied = commandsOf(page).reduce(
+t.test('a command is named by its number or by its first words', (t) => {
+  const commands = ['a --only x,y', 'a --only x,z', 'ab'];
+  t.same(commandsNamed(commands, '2'), ['a --only x,z']);
+  t.same(commandsNamed(commands, 'a'), commands.slice(0, 2));
+  t.same(commandsNamed(commands, '4'), []);
+  t.end();
+});
+
+t.test('each table of the real page stands under a command', (t) => {
+  const emptied = commandsOf(REAL_PAGE).reduce(
     (text, command) => withMeasurement(text, command, { tables: [], origin: 'new' }),
-    page,
+    REAL_PAGE,
   );
-  const [, measured = ''] = emptied.split(/\n## (?:Method|Tuning)\n/);
-  t.match(measured, '## Compared with etcd');
-  t.notMatch(measured, /^(\||This table is from)/m);
+  t.match(emptied, '## Compared with etcd');
+  t.notMatch(emptied, /^(\||This table is from)/m);
+  t.end();
+});
+
+t.test('each command of the real page names a benchmark, with its flags and parts', (t) => {
+  const plan = (command: string): unknown => {
+    const { names, flags } = parseFlags(argumentsOf(command));
+    return planBenchmark(names, flags);
+  };
+  for (const command of commandsOf(REAL_PAGE)) t.type(plan(command), 'function', command);
+  t.equal(plan('nothing'), undefined);
+  t.throws(() => plan('etcd --only nothing'), /the parts are/);
+  t.throws(() => plan('etcd --nothing'), /Unknown option/);
+  t.throws(() => plan('etcd --seconds 0'), /above 0/);
+  t.throws(() => plan('etcd --dry-run'), /Only page/);
   t.end();
 });

@@ -1,6 +1,6 @@
 /**
- * The generated parts of docs/performance.md. A paragraph that is only a benchmark's command is
- * followed by that benchmark's tables.
+ * The generated parts of docs/reference/benchmarks.md. A paragraph that is only a benchmark's
+ * command is followed by that benchmark's tables.
  *
  * The page itself records the origin of each table, which is a build and a machine. One line names
  * the most common origin, and each table of another origin has a note.
@@ -31,6 +31,13 @@ const OMISSION = /^(?:Skipped|Skipping|This benchmark needs) .*/m;
 /** The commands of the page, without `npm run bench --`. */
 export function commandsOf(page: string): readonly string[] {
   return parse(page).flatMap(({ command }) => command ?? []);
+}
+
+/** The commands that a name stands for: the one with that number, or all that begin with it. */
+export function commandsNamed(commands: readonly string[], name: string): readonly string[] {
+  return commands.filter(
+    (each, at) => name === String(at + 1) || `${each} `.startsWith(`${name} `),
+  );
 }
 
 /** Splits a command as a shell would. It may have single quotes around a whole argument. */

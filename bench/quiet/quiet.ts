@@ -5,10 +5,10 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
-import { THIS_BUILD, type Build } from '../harness/builds';
-import { formatRatio, formatValue, printMachine, runtimeOf } from '../harness/comparison';
+import { asEtcd, sidesOf, type Build } from '../harness/builds';
+import { formatRatio, formatValue, printMachine } from '../harness/comparison';
+import { runLoad } from '../harness/workload';
 import { startLibrary, startServers, type Subject } from './subjects';
-import { FILE_SYSTEMS, type FileSystem } from './volume';
 
 const FILL = { keys: 800, valueBytes: 3_000 } as const;
 const UPDATES = { keys: 10, valueBytes: 500, perSecond: 5 } as const;
@@ -24,16 +24,7 @@ interface Row {
 }
 
 /** Prints a table, and returns the exit code. */
-export async function benchQuiet(
-  seconds: number,
-  fs: string,
-  beside: readonly Build[],
-): Promise<number> {
-  const fileSystem = FILE_SYSTEMS.find((each) => each === fs);
-  if (fileSystem === undefined) {
-    console.error(`Invalid --fs ${fs}: the file systems are ${FILE_SYSTEMS.join(', ')}`);
-    return 2;
-  }
+export async function benchQuiet(seconds: number, beside: readonly Build[]): Promise<number> {
   const version = etcdVersion('etcd');
   if (version === undefined || process.platform !== 'linux' || process.geteuid?.() !== 0) {
     console.error('This benchmark needs etcd on PATH, and root on Linux to mount loop devices');
@@ -42,17 +33,17 @@ export async function benchQuiet(
   // Only an exit unmounts the volumes, which have a listener each.
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
   process.setMaxListeners(0);
-  const builds = [...beside, THIS_BUILD];
-  const rows = await startRows(builds, fileSystem);
+  const builds = sidesOf(beside);
+  const rows = await startRows(builds);
   const subjects = [...new Set(rows.flatMap(({ peer, ours }) => [peer, ...ours]))];
   for (const subject of subjects) await fill(subject);
   await sleep(SETTLE_MS);
   const daily = await measure(subjects, seconds);
   await Promise.all(subjects.map((subject) => subject.close()));
 
-  printMachine([runtimeOf(process.execPath)]);
+  printMachine();
   const names = builds.flatMap(({ name }) => [name, "share of etcd's"]);
-  const head = [`GB a day on ${fileSystem}, for each member`, `etcd ${version}`, ...names];
+  const head = ['GB a day on ext4, for each member', `etcd ${version}`, ...names];
   console.log(`| ${head.join(' | ')} |\n|${'---|'.repeat(head.length)}`);
   const gb = (subject: Subject): number => (daily.get(subject) ?? NaN) / 1e9;
   for (const { title, peer, ours } of rows) {
@@ -62,10 +53,7 @@ export async function benchQuiet(
   return 0;
 }
 
-async function startRows(
-  builds: readonly Build[],
-  fileSystem: FileSystem,
-): Promise<readonly Row[]> {
+async function startRows(builds: readonly Build[]): Promise<readonly Row[]> {
   const startEach = async (start: (build: Build) => Promise<Subject>): Promise<Subject[]> => {
     const subjects: Subject[] = [];
     for (const build of builds) subjects.push(await start(build));
@@ -73,18 +61,12 @@ async function startRows(
   };
   const servers = async (title: string, count: number): Promise<Row> => ({
     title,
-    peer: await startServers({ command: 'etcd' }, count, fileSystem),
-    ours: await startEach(({ command }) =>
-      startServers(
-        { command: process.execPath, leadingArgs: [command, 'etcd'] },
-        count,
-        fileSystem,
-      ),
-    ),
+    peer: await startServers({ command: 'etcd' }, count),
+    ours: await startEach(({ command }) => startServers(asEtcd(command), count)),
   });
   const one = await servers('one member', 1);
   const three = await servers('three members', 3);
-  const libraries = await startEach((build) => startLibrary(build, fileSystem));
+  const libraries = await startEach(startLibrary);
   return [one, three, { ...one, title: '`openStore`', ours: libraries }];
 }
 
@@ -101,13 +83,12 @@ async function measure(
 ): Promise<ReadonlyMap<Subject, number>> {
   const count = Math.ceil(seconds * UPDATES.perSecond);
   const before = subjects.map(meanBytes);
-  const update = async (subject: Subject): Promise<void> => {
-    for (let n = 0; n < count; n++) {
-      const key = `/registry/leases/${n % UPDATES.keys}`;
-      const put = subject.put(key, randomBytes(UPDATES.valueBytes));
-      await Promise.all([put, sleep(1_000 / UPDATES.perSecond)]);
-    }
-  };
+  const load = { inFlight: 1, intervalMs: 1_000 / UPDATES.perSecond, requests: count };
+  const update = (subject: Subject): Promise<unknown> =>
+    runLoad(
+      (n) => subject.put(`/registry/leases/${n % UPDATES.keys}`, randomBytes(UPDATES.valueBytes)),
+      load,
+    );
   await Promise.all(subjects.map(update));
   const scale = (DAY_SECONDS * UPDATES.perSecond) / count;
   return new Map(subjects.map((each, i) => [each, (meanBytes(each) - (before[i] ?? NaN)) * scale]));

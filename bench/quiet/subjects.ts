@@ -9,7 +9,7 @@ import {
 import type * as Keelson from '../../runtime/store-entry';
 import { EtcdClient } from '../clients/etcd-client';
 import type { Build } from '../harness/builds';
-import { mountVolume, type FileSystem, type Volume } from './volume';
+import { mountVolume, type Volume } from './volume';
 
 /** A running store. */
 export interface Subject {
@@ -19,20 +19,16 @@ export interface Subject {
 }
 
 /** Starts members of etcd, or of a command with its flags. */
-export async function startServers(
-  launch: EtcdOptions,
-  count: number,
-  fileSystem: FileSystem,
-): Promise<Subject> {
+export async function startServers(launch: EtcdOptions, count: number): Promise<Subject> {
   const cluster = await planEtcdCluster(count);
-  const volumes = cluster.map(() => mountVolume(fileSystem));
+  const volumes = cluster.map(() => mountVolume());
   const members = await Promise.all(
     volumes.map(({ dataDir }, i) =>
       startMember(cluster, i, { ...launch, flags: [`--data-dir=${dataDir}`] }),
     ),
   );
   const urls = members.map(({ url }) => url);
-  const client = new EtcdClient(urls, 1);
+  const client = new EtcdClient(urls);
   return {
     volumes,
     put: (key, value) => client.put(Buffer.from(key), value),
@@ -44,10 +40,10 @@ export async function startServers(
 }
 
 /** Calls a build's `openStore` in this process. */
-export async function startLibrary({ command }: Build, fileSystem: FileSystem): Promise<Subject> {
+export async function startLibrary({ command }: Build): Promise<Subject> {
   const entry = resolve(command, '../../runtime/store-entry.js');
   const { openStore } = createRequire(__filename)(entry) as typeof Keelson;
-  const volume = mountVolume(fileSystem);
+  const volume = mountVolume();
   const store = await openStore({ directory: volume.dataDir });
   return {
     volumes: [volume],

@@ -1,4 +1,4 @@
-/** A file system on a loop device, whose counter sees one member's writes and their metadata. */
+/** An ext4 on a loop device, whose counter sees one member's writes and their metadata. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,15 +8,8 @@ import { basename, join } from 'node:path';
 const IMAGE_BYTES = 1024 ** 3;
 /** Otherwise the kernel would initialize the tables during the measurement. */
 const EAGER = 'lazy_itable_init=0,lazy_journal_init=0';
-const MKFS_FLAGS = { ext4: ['-E', EAGER], btrfs: [] } as const;
 const SECTOR_BYTES = 512;
 const SECTORS_WRITTEN_FIELD = 6;
-
-/** What a volume can be formatted with. */
-export type FileSystem = keyof typeof MKFS_FLAGS;
-
-/** The names of those. */
-export const FILE_SYSTEMS = Object.keys(MKFS_FLAGS) as readonly FileSystem[];
 
 /** A mounted file system. It is removed when this process exits. */
 export interface Volume {
@@ -27,7 +20,7 @@ export interface Volume {
 }
 
 /** Needs Linux and root. */
-export function mountVolume(fileSystem: FileSystem): Volume {
+export function mountVolume(): Volume {
   const root = mkdtempSync(join(tmpdir(), 'keelson-quiet-'));
   const image = join(root, 'image');
   const mountPoint = join(root, 'mount');
@@ -40,7 +33,7 @@ export function mountVolume(fileSystem: FileSystem): Volume {
   mkdirSync(mountPoint);
   writeFileSync(image, '');
   truncateSync(image, IMAGE_BYTES);
-  run(`mkfs.${fileSystem}`, '-q', ...MKFS_FLAGS[fileSystem], image);
+  run('mkfs.ext4', '-q', '-E', EAGER, image);
   run('mount', '-o', 'loop', image, mountPoint);
   isMounted = true;
   const device = basename(run('findmnt', '--noheadings', '--output=SOURCE', mountPoint));

@@ -1,34 +1,47 @@
 /** The parts of `sizes` that change many keys of a filled member. */
 import { waitFor } from '../../cluster-test/fault-injection/harness/processes';
 import { formatSeconds, type Figure } from '../catch-up/sides';
+import { PUTS_PER_TXN, Updates } from '../catch-up/updates';
 import { settle } from '../chores/settle';
 import { formatValue } from '../harness/comparison';
+import { putMany } from '../harness/keys';
 import { processUsage } from '../harness/process-usage';
+import { ALL_KEYS, pairOf, VALUE_BYTES } from '../maintenance/data';
 import { STEP_MS_MAX, type GrowingCluster } from './growing';
-import { ALL_KEYS, putMany } from './model';
 
 /** A prime above every number of keys, so its multiples visit each key once, far apart. */
 const STRIDE = 179_424_673;
 const OVERWRITTEN_SHARE = 1 / 4;
+const WRITERS = 8;
+const WRITTEN_BYTES_MAX = 1e9;
 
-/** Runs writes of `count` keys, and gives their rate. */
-export async function rateOf(count: number, write: () => Promise<void>): Promise<string> {
-  const startMs = performance.now();
-  await write();
-  return `${formatValue((1_000 * count) / (performance.now() - startMs))} keys/s`;
+/** Overwrites random keys at the best rate, which gives the merges the most work. */
+export async function* writes({ first }: GrowingCluster, keys: number): AsyncGenerator<Figure> {
+  const requests = Math.floor(Math.min(keys, WRITTEN_BYTES_MAX / VALUE_BYTES) / PUTS_PER_TXN);
+  if (requests === 0) return;
+  const updates = new Updates(keys);
+  updates.add(first.client);
+  const { putsPerSecond, gapMs, failures } = await updates.saturate({
+    inFlight: WRITERS,
+    requests,
+  });
+  const rate = formatValue((putsPerSecond * VALUE_BYTES) / 1e6);
+  yield [
+    'scattered writes: rate, longest gap, failures',
+    `${rate} MB/s, ${formatSeconds(gapMs)}, ${failures}`,
+  ];
 }
 
 /** Overwrites a scattered share of the keys. */
 export async function* overwrite(
   { first }: GrowingCluster,
   keys: number,
-  isSmall: boolean,
+  valueBytes: number,
 ): AsyncGenerator<Figure> {
   const count = Math.floor(keys * OVERWRITTEN_SHARE);
   if (count === 0) return;
-  const write = (): Promise<void> =>
-    putMany(first.client, count, isSmall, (at) => (at * STRIDE) % keys);
-  yield ['overwriting a quarter', await rateOf(count, write)];
+  const rate = await putMany(first.client, count, (at) => pairOf((at * STRIDE) % keys, valueBytes));
+  yield ['overwriting a quarter', `${formatValue(rate)} keys/s`];
 }
 
 /**

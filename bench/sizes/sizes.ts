@@ -2,25 +2,22 @@
  * `npm run bench -- sizes`: a store's start, backup, new member and writes by its size, beside
  * etcd. Filling takes most of the time, so `--dir` keeps the stores for later runs.
  */
-import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { Workspace } from '../../cluster-test/launch/workspace';
 import { KV } from '../../store/etcd/proto';
 import { formatSeconds, printTable, subjectsBeside, type Figure } from '../catch-up/sides';
 import type { Member, Subject } from '../catch-up/member';
 import type { Build } from '../harness/builds';
-import { formatValue, printMachine, type Runtime } from '../harness/comparison';
-import { runLoad } from '../harness/workload';
-import { VALUE_BYTES } from '../maintenance/data';
-import { deleteAll, overwrite, rateOf } from './bulk';
+import { formatValue, printMachine } from '../harness/comparison';
+import { putMany } from '../harness/keys';
+import { ALL_KEYS, keyOf, keysOf, pairOf, VALUE_BYTES } from '../maintenance/data';
+import { deleteAll, overwrite, writes } from './bulk';
 import { GrowingCluster, STEP_MS_MAX } from './growing';
-import { ALL_KEYS, fill, keyOf, keysOf, valueOf } from './model';
 
 /** A size such as `2M` is that many million keys of 100 B. */
-const MILLIONS = /^(\d+)M$/;
+const MILLIONS = /^\d+(?:\.\d+)?M$/;
+const SMALL_BYTES = 100;
 const STARTS = 3;
-const PAIRS_PER_WRITE = 10;
-const WRITTEN_BYTES_MAX = 1e9;
 
 /** What is measured of each store. */
 export const SIZES_PARTS = {
@@ -37,18 +34,13 @@ export interface SizesOptions {
   readonly parts: readonly (keyof typeof SIZES_PARTS)[];
   /** Each is a number of GB, or of small keys as in `2M`. */
   readonly sizes: readonly string[];
-  /** Matches the names of the sides. */
-  readonly sides: RegExp;
   readonly directory: string | undefined;
   readonly beside: readonly Build[];
 }
 
 /** Prints the figures as they come, and then a table. Returns the exit code. */
-export async function benchSizes(
-  options: SizesOptions,
-  runtimes: readonly Runtime[],
-): Promise<number> {
-  const subjects = subjectsBeside(runtimes, options.beside);
+export async function benchSizes(options: SizesOptions): Promise<number> {
+  const subjects = subjectsBeside(options.beside);
   if (subjects === undefined) return 2;
   const invalid = options.sizes.find((size) => !MILLIONS.test(size) && !(Number(size) >= 0));
   if (invalid !== undefined) {
@@ -57,7 +49,7 @@ export async function benchSizes(
   }
   const columns = new Map<string, Map<string, string>>();
   for (const size of options.sizes) {
-    for (const subject of subjects.filter(({ name }) => options.sides.test(name))) {
+    for (const subject of subjects) {
       const column = columns.getOrInsertComputed(subject.name, () => new Map());
       for await (const [title, value] of measure(subject, size, options)) {
         const row = `${MILLIONS.test(size) ? `${size} keys` : `${size} GB`}: ${title}`;
@@ -66,7 +58,7 @@ export async function benchSizes(
       }
     }
   }
-  printMachine(runtimes);
+  printMachine();
   printTable(columns);
   return 0;
 }
@@ -77,17 +69,22 @@ async function* measure(
   { parts, directory }: SizesOptions,
 ): AsyncGenerator<Figure> {
   const workspace = new Workspace('sizes');
-  const name = `${subject.name.replace(/, Node.*/, '').replaceAll(/[^\w.]+/g, '-')}-${size}`;
+  const name = `${subject.name.replaceAll(/[^\w.]+/g, '-')}-${size}`;
   const cluster = await GrowingCluster.found(
     subject,
     join(resolve(directory ?? workspace.directory), name),
   );
   try {
     const isSmall = MILLIONS.test(size);
-    const keys = isSmall ? parseInt(size, 10) * 1e6 : keysOf(Number(size) * 1e9);
-    const rate = await rateOf(keys, () => fill(cluster.first.client, keys, isSmall));
-    if (parts.includes('overwrite')) yield ['filling', rate];
-    for (const part of parts) yield* SIZES_PARTS[part](cluster, keys, isSmall);
+    const keys = isSmall ? Math.round(parseFloat(size) * 1e6) : keysOf(Number(size) * 1e9);
+    const valueBytes = isSmall ? SMALL_BYTES : VALUE_BYTES;
+    const { client } = cluster.first;
+    // An earlier run may have filled the store.
+    if (keys > 0 && (await client.ask(KV.range, { key: keyOf(keys - 1) })).count === 0) {
+      const rate = await putMany(client, keys, (at) => pairOf(at, valueBytes));
+      if (parts.includes('overwrite')) yield ['filling', `${formatValue(rate)} keys/s`];
+    }
+    for (const part of parts) yield* SIZES_PARTS[part](cluster, keys, valueBytes);
   } finally {
     await cluster.close();
     await workspace.close();
@@ -125,34 +122,6 @@ async function* newMember(cluster: GrowingCluster): AsyncGenerator<Figure> {
   yield ['new member', formatSeconds(await cluster.add())];
   const member = cluster.members[1] as Member;
   await cluster.remove(member, await member.client.memberId());
-}
-
-/** Overwrites random keys at the best rate, which gives the merges the most work. */
-async function* writes({ first }: GrowingCluster, keys: number): AsyncGenerator<Figure> {
-  const bytesPerWrite = PAIRS_PER_WRITE * VALUE_BYTES;
-  const requests = Math.floor(Math.min(keys * VALUE_BYTES, WRITTEN_BYTES_MAX) / bytesPerWrite);
-  if (requests === 0) return;
-  const startMs = performance.now();
-  let lastMs = startMs;
-  let gapMs = 0;
-  let failures = 0;
-  const write = async (): Promise<void> => {
-    const numbers = new Set(Array.from({ length: PAIRS_PER_WRITE }, () => randomInt(keys)));
-    const pairs = [...numbers].map((number) => [keyOf(number), valueOf(number, 0)] as const);
-    try {
-      await first.client.putAll(pairs);
-      gapMs = Math.max(gapMs, performance.now() - lastMs);
-      lastMs = performance.now();
-    } catch {
-      failures += 1;
-    }
-  };
-  await runLoad(write, { inFlight: 8, requests });
-  const rate = ((requests - failures) * bytesPerWrite) / (lastMs - startMs) / 1e3;
-  yield [
-    'scattered writes: rate, longest gap, failures',
-    `${formatValue(rate)} MB/s, ${formatSeconds(gapMs)}, ${failures}`,
-  ];
 }
 
 async function expectCount({ client }: Member, keys: number): Promise<void> {

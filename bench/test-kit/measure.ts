@@ -44,8 +44,8 @@ export async function measureControlPlane(): Promise<Sample> {
 }
 
 /** Memory and CPU time are those of the whole process, Node and the test's thread included. */
-export async function measureKit(execPath: string): Promise<KitSample> {
-  const child = fork(builtPath('bench/test-kit/subject.ts'), { execPath, execArgv: [] });
+export async function measureKit(): Promise<KitSample> {
+  const child = fork(builtPath('bench/test-kit/subject.ts'), { execArgv: [] });
   const exited = new AbortController();
   child.on('exit', () => exited.abort(new Error('The measured process exited')));
   const run = async (step: Step): Promise<StepResult> => {

@@ -1,7 +1,7 @@
 /** `npm run bench -- testing`: `startKeelson()` beside kube-apiserver as envtest runs it. */
 import { readdirSync, rmSync } from 'node:fs';
 import { builtPath } from '../../base/node/package-info';
-import { printComparison, printHead, type Result, type Runtime } from '../harness/comparison';
+import { printComparison, printHead, type Result } from '../harness/comparison';
 import { printControlPlaneVersions } from '../harness/control-plane';
 import { measureControlPlane, measureKit, median, type KitSample, type Sample } from './measure';
 
@@ -35,24 +35,22 @@ const ROWS: readonly Row[] = [
 ];
 
 /** Prints the medians of alternating rounds. Returns the exit code. */
-export async function benchTestKit(runtimes: readonly Runtime[]): Promise<number> {
+export async function benchTestKit(): Promise<number> {
   if (!printControlPlaneVersions()) return 2;
   for (const name of readdirSync(builtPath('bin'))) {
     if (/^main\.js\.kit-server-.*\.cache$/.test(name)) rmSync(builtPath(`bin/${name}`));
   }
-  const kits = [];
-  for (const { execPath } of runtimes) {
-    kits.push({ execPath, uncached: [await measureKit(execPath)], samples: [] as KitSample[] });
-  }
+  const uncached = [await measureKit()];
+  const samples: KitSample[] = [];
   const realSamples: Sample[] = [];
   for (let round = 0; round < ROUNDS; round++) {
-    for (const { execPath, samples } of kits) samples.push(await measureKit(execPath));
+    samples.push(await measureKit());
     realSamples.push(await measureControlPlane());
   }
-  printHead('kube-apiserver', runtimes);
+  printHead('kube-apiserver');
   for (const { title, unit, value, real, cpu, isUncached = false } of ROWS) {
-    const ours = kits.map((kit) => resultOf(isUncached ? kit.uncached : kit.samples, value, cpu));
-    const results = [resultOf(realSamples, real, cpu), ...ours];
+    const ours = resultOf(isUncached ? uncached : samples, value, cpu);
+    const results = [resultOf(realSamples, real, cpu), ours];
     printComparison({ title, unit, better: unit === '/s' ? 'higher' : 'lower', results });
   }
   return 0;

@@ -34,7 +34,7 @@ export class CheckedWatch {
     revision: number,
     expected: Expected,
   ): Promise<CheckedWatch> {
-    const watch = new CheckedWatch(new EtcdClient(urls.slice(0, 1), 1), revision);
+    const watch = new CheckedWatch(new EtcdClient(urls.slice(0, 1)), revision);
     const options = { startRevision: (revision + 1) as Revision, prevKv: expected.prevKv };
     await watch.#client.watch(prefix, 1, (events) => watch.#check(events, expected), options);
     return watch;

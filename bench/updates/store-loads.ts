@@ -6,7 +6,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { prefixRangeEnd } from '../../base/encoding/bytes';
 import { COMPARE_TARGETS, KV } from '../../store/etcd/proto';
 import type { Revision } from '../../store/kv';
-import { MethodClient } from '../etcd/method-client';
+import { EtcdClient } from '../clients/etcd-client';
 import { groupKey, groupPrefix } from '../harness/keys';
 import { CheckedWatch } from './checked-watch';
 
@@ -61,7 +61,7 @@ export async function pastLists(urls: readonly string[]): Promise<StoreLoad> {
   for (let version = 0; version < LIST.versions; version++) await writer.putAll();
   const revision = writer.revision as Revision;
   await writer.update().finally(() => writer.close());
-  const client = new MethodClient(urls, KV.range);
+  const client = new EtcdClient(urls);
   const range = {
     key: PREFIX,
     rangeEnd: prefixRangeEnd(PREFIX),
@@ -69,7 +69,7 @@ export async function pastLists(urls: readonly string[]): Promise<StoreLoad> {
   };
   return {
     request: async () => {
-      const { kvs } = await client.call(range);
+      const { kvs } = await client.ask(KV.range, range);
       const isWhole = kvs.every(
         ({ version, value }) => version === LIST.versions && value.length === LIST.valueBytes,
       );
@@ -112,7 +112,7 @@ class Writer {
   readonly #idle: { readonly key: Uint8Array; modRevision: number }[];
 
   constructor(urls: readonly string[], { keys, valueBytes }: typeof CATCH_UP) {
-    this.#client = new MethodClient(urls, KV.txn);
+    this.#client = new EtcdClient(urls);
     this.#valueBytes = valueBytes;
     for (let at = 0; at + valueBytes <= NOISE_BYTES; at += valueBytes) {
       this.#noise.fill('x', at, at + valueBytes / 2);
@@ -127,7 +127,7 @@ class Writer {
     for (let at = 0; at < this.#idle.length; at += step) {
       const some = this.#idle.slice(at, at + step);
       const success = some.map(({ key }) => ({ requestPut: { key, value: this.#newValue() } }));
-      this.revision = (await this.#client.call({ success })).header?.revision ?? 0;
+      this.revision = (await this.#client.ask(KV.txn, { success })).header?.revision ?? 0;
       for (const each of some) each.modRevision = this.revision;
     }
   }
@@ -136,7 +136,7 @@ class Writer {
     const [taken] = this.#idle.splice(randomInt(this.#idle.length || 1), 1);
     if (taken === undefined) throw new Error('More updates are in flight than there are keys');
     const { key, modRevision } = taken;
-    const { succeeded, header } = await this.#client.call({
+    const { succeeded, header } = await this.#client.ask(KV.txn, {
       compare: [{ key, target: COMPARE_TARGETS.MOD, modRevision }],
       success: [{ requestPut: { key, value: this.#newValue() } }],
       failure: [{ requestRange: { key } }],

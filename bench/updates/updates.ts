@@ -1,19 +1,16 @@
 /** `npm run bench -- updates`: `keelson etcd` beside etcd, under the load of Kubernetes. */
-import { spawnSync } from 'node:child_process';
 import { etcdVersion } from '../../cluster-test/differential/etcd/etcd-oracle';
 import type { EtcdOptions } from '../../cluster-test/launch/etcd-process';
-import { sidesOf, type ClusterRun } from '../harness/builds';
+import { asEtcd, sidesOf, type ClusterRun } from '../harness/builds';
 import {
   formatRatio,
   formatValue,
   printCells,
   printColumns,
   printMachine,
-  type Runtime,
 } from '../harness/comparison';
 import { LARGE_QUOTA, startEtcdMembers } from '../harness/etcd-cluster';
 import { measureStoreLoad, type Cost } from './measure';
-import { podStatuses } from './pod-statuses';
 import {
   catchUps,
   IN_FLIGHT,
@@ -38,20 +35,10 @@ export const UPDATES_PARTS = {
   medium: { title: 'updates', prepare: updates(8_000), inFlight: IN_FLIGHT },
   large: { title: 'updates', prepare: updates(100_000), inFlight: IN_FLIGHT },
   list: { title: 'a list one revision back, 200 versions a key', prepare: pastLists, inFlight: 1 },
-  watch: {
-    title: 'a watch that catches up on 10,000 events',
-    prepare: catchUps(10_000),
-    inFlight: 1,
-  },
   'watch-previous': {
     title: 'a watch that catches up on 10,000 events with previous values',
     prepare: catchUps(10_000, { prevKv: true }),
     inFlight: 1,
-  },
-  pods: {
-    title: 'kube-apiserver: status updates of Pods',
-    prepare: podStatuses,
-    inFlight: IN_FLIGHT,
   },
 } as const;
 
@@ -61,23 +48,18 @@ const BYTES = 'bytes per byte';
 export async function benchUpdates(
   parts: readonly (keyof typeof UPDATES_PARTS)[],
   run: ClusterRun,
-  runtimes: readonly Runtime[],
 ): Promise<number> {
   const version = etcdVersion('etcd');
   if (version === undefined) {
     console.error('This benchmark needs etcd on PATH.');
     return 2;
   }
-  printMachine(runtimes);
+  printMachine();
   console.log(`Members: ${run.members}. Other programs' disk writes count too.\n`);
-  const sides = sidesOf(run.beside, runtimes);
+  const sides = sidesOf(run.beside);
   const ours = sides.flatMap(({ name }) => [name, BYTES, 'ratio', 'CPU ratio']);
   const rows: string[][] = [];
   for (const key of parts) {
-    if (key === 'pods' && spawnSync('kube-apiserver', ['--version']).status !== 0) {
-      console.error('Skipped the part pods, which needs kube-apiserver on PATH.');
-      continue;
-    }
     const part = UPDATES_PARTS[key];
     const peer = await runPart(part, { command: 'etcd' }, run);
     const size =
@@ -86,12 +68,8 @@ export async function benchUpdates(
     console.error(title);
     printCpu('etcd', peer);
     const cells = [title, ...cellsOf(peer)];
-    for (const { name, execPath, command } of sides) {
-      const result = await runPart(
-        part,
-        { command: execPath, leadingArgs: [command, 'etcd'] },
-        run,
-      );
+    for (const { name, command } of sides) {
+      const result = await runPart(part, asEtcd(command), run);
       printCpu(name, result);
       const ratios = [result.rate / peer.rate, peer.cpuMicros / result.cpuMicros];
       cells.push(...cellsOf(result), ...ratios.map(formatRatio));

@@ -11,6 +11,9 @@ import { declaredMetrics, metricsPage } from './metrics';
 /** From the package's root. */
 export const REFERENCE_FOLDER = 'docs/reference';
 
+/** `npm run bench -- page` writes this one. */
+const MEASURED_PAGE = 'benchmarks.md';
+
 /** The text of each page, by its file name. */
 export type Pages = ReadonlyMap<string, string>;
 
@@ -29,7 +32,9 @@ export async function generatePages(): Promise<Pages> {
 
 /** The files that `folder` lacks, that have another text there, or that are no page. */
 export function staleFiles(pages: Pages, folder: string): string[] {
-  const present = existsSync(folder) ? readdirSync(folder) : [];
+  const present = existsSync(folder)
+    ? readdirSync(folder).filter((name) => name !== MEASURED_PAGE)
+    : [];
   const isCurrent = (name: string): boolean =>
     present.includes(name) && readFileSync(join(folder, name), 'utf8') === pages.get(name);
   return [...new Set([...pages.keys(), ...present])].filter((name) => !isCurrent(name));

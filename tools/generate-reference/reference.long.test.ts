@@ -41,9 +41,14 @@ t.test('the committed reference is current', (t) => {
   t.end();
 });
 
-t.test('a changed, missing or surplus page is stale', (t) => {
+t.test('a changed, missing or surplus page is stale, but not the benchmarks', (t) => {
   const kept = Object.fromEntries([...pages].filter(([name]) => name !== 'store.md'));
-  const folder = t.testdir({ ...kept, 'raft.md': `${pages.get('raft.md')!}.`, 'old.md': '' });
+  const folder = t.testdir({
+    ...kept,
+    'raft.md': `${pages.get('raft.md')!}.`,
+    'old.md': '',
+    'benchmarks.md': '',
+  });
   t.strictSame(staleFiles(pages, folder).sort(), ['old.md', 'raft.md', 'store.md']);
   t.end();
 });

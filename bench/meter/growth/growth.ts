@@ -20,7 +20,6 @@ import {
   printCells,
   printColumns,
   printMachine,
-  runtimeOf,
 } from '../../harness/comparison';
 import type { Order } from './entry';
 import { factorsOf } from './factors';
@@ -57,7 +56,7 @@ export async function benchGrowth(
 ): Promise<number> {
   const builds = [...beside, THIS_BUILD];
   let exitCode = 0;
-  printMachine([runtimeOf(process.execPath)]);
+  printMachine();
   printColumns(['interface', 'N', 'job', 'build', 'needs', ...COLUMNS]);
   for (const part of parts) {
     for (const [index, { things, size, jobs, isOptimized }] of GROWTH_PARTS[part].entries()) {

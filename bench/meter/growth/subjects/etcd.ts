@@ -41,7 +41,7 @@ export async function restartMember(
 export async function startEtcd(command: string, flags?: readonly string[]): Promise<Etcd> {
   const member = await startMember(command, flags);
   const cost = new Cost([member.process.pid]);
-  const client = new EtcdClient([member.url], 4);
+  const client = new EtcdClient([member.url], { connections: 4 });
   const parts = { clock: new RealClock(), random: systemRandom().random, logger: nullLogger };
   const kv = openEtcd({ etcdServers: [member.url] }, parts);
   return {
