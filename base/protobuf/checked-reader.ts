@@ -11,6 +11,7 @@ import type { MessageDescriptor } from './descriptor';
  */
 const DEPTH_MAX = 1_000;
 const START_GROUP = 3;
+const SHORT_VARINT_BYTES = 7;
 
 export interface DecodeOptions {
   /** The offset of the message in the input. */
@@ -34,6 +35,8 @@ interface OpenMessage {
   readonly type: MessageDescriptor;
   readonly parent: OpenMessage | undefined;
   readonly depth: number;
+  /** Where the input ends after this message. */
+  readonly outerEnd: number;
   children: number;
 }
 
@@ -48,7 +51,6 @@ export class CheckedReader extends Reader {
   constructor(bytes: Uint8Array, options: DecodeOptions) {
     super(bytes);
     this.pos = options.start ?? 0;
-    this.discardUnknown = true;
     this.#options = options;
   }
 
@@ -57,7 +59,8 @@ export class CheckedReader extends Reader {
     return this.#current?.type;
   }
 
-  enter(type: MessageDescriptor): void {
+  /** Confines reading to the next `length` bytes. */
+  enter(type: MessageDescriptor, length = this.len - this.pos): void {
     const parent = this.#current;
     const depth = parent === undefined ? 0 : parent.depth + 1;
     if (depth > DEPTH_MAX) throw new RangeError('nested too deep');
@@ -66,11 +69,32 @@ export class CheckedReader extends Reader {
       throw new RangeError(`too many nested messages (the limit is ${childrenMax})`);
     }
     if (++this.#messages > itemsMax) throw tooManyItems(itemsMax);
-    this.#current = { type, parent, depth, children: 0 };
+    this.#current = { type, parent, depth, outerEnd: this.len, children: 0 };
+    if (this.pos + length > this.len) throw new RangeError('index out of range');
+    this.len = this.pos + length;
   }
 
   leave(): void {
-    this.#current = this.#current?.parent;
+    const { parent, outerEnd } = this.#current as OpenMessage;
+    this.#current = parent;
+    this.len = outerEnd;
+  }
+
+  /** Reads a varint of up to 49 bits without a `Long`. Leaves any other unread. */
+  shortVarint(): number | undefined {
+    const end = Math.min(this.len, this.pos + SHORT_VARINT_BYTES);
+    let value = 0;
+    let scale = 1;
+    for (let at = this.pos; at < end; at++) {
+      const byte = this.buf[at] as number;
+      value += (byte & 0x7f) * scale;
+      if (byte < 0x80) {
+        this.pos = at + 1;
+        return value;
+      }
+      scale *= 0x80;
+    }
+    return undefined;
   }
 
   override raw(start: number, end: number): Uint8Array {
@@ -87,10 +111,8 @@ export class CheckedReader extends Reader {
   }
 
   /** Called for an unknown field, and also for a known one that has the wrong wire type. */
-  override skipType(wireType: number, _depth?: number, given = 0): Reader {
+  override skipType(wireType: number, _depth?: number, number = 0): Reader {
     const type = this.currentType as MessageDescriptor;
-    // The decoder of a message without fields passes the whole tag.
-    const number = type.fields.length === 0 ? given >>> 3 : given;
     if (wireType === START_GROUP || type.fields.some((field) => field.number === number)) {
       throw new RangeError(`wrong wire type ${wireType} for field ${number}`);
     }

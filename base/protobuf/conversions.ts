@@ -33,7 +33,7 @@ export function encodeCounter(value: number, field: string): number {
 
 /** Rejects a value that a number cannot hold exactly. */
 export function decodeCounter(value: Long | number, field: string): number {
-  const number = toNumber(value);
+  const number = typeof value === 'number' ? value : toNumber(value);
   if (isCounter(number)) return number;
   throw new RangeError(`${field} exceeds 2^53-1`);
 }
@@ -49,7 +49,7 @@ export function encodeInteger(value: number, field: string): number {
  * revision 2^63-1 is still in the future, and such a TTL is still too long.
  */
 export function decodeInteger(value: Long | number): number {
-  const number = toNumber(value);
+  const number = typeof value === 'number' ? value : toNumber(value);
   if (Number.isSafeInteger(number)) return number;
   return Math.sign(number) * Number.MAX_SAFE_INTEGER;
 }
@@ -83,10 +83,9 @@ export function requireOne(count: number, oneof: string): void {
 const CACHED_BYTES_MAX = 32 * 1024;
 
 /** A codec that encodes a small object once, and keeps the bytes as long as the object lives. */
-export function cached(codec: GeneratedCodec): Omit<GeneratedCodec, 'describe'> {
+export function cached(codec: GeneratedCodec): Pick<GeneratedCodec, 'encode'> {
   const cache = new WeakMap<object, Uint8Array>();
   return {
-    decode: (reader, length) => codec.decode(reader, length),
     encode: (message, writer) => {
       const bytes = cache.get(message);
       if (bytes !== undefined) return writer.raw(bytes);
@@ -99,9 +98,7 @@ export function cached(codec: GeneratedCodec): Omit<GeneratedCodec, 'describe'> 
   };
 }
 
-function toNumber(value: Long | number): number {
-  if (typeof value === 'object' && value.high === 0) return value.low >>> 0;
-  const { low, high, unsigned } = requireLong(value);
+function toNumber({ low, high, unsigned }: Long): number {
   return (unsigned ? high >>> 0 : high) * 2 ** 32 + (low >>> 0);
 }
 

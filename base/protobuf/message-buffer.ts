@@ -8,9 +8,21 @@ const KEPT_BYTES_MAX = 512 * 1024;
 /** Encodes the fields of a message into a writer. */
 export type Encode = (message: object, writer: Writer) => Writer;
 
+/** Writes a 64-bit field's small number without the object that protobufjs makes for its halves. */
+class NumberWriter extends Writer {
+  override uint64(value: Parameters<Writer['uint64']>[0]): Writer {
+    const isSmall = typeof value === 'number' && value >>> 0 === value;
+    return isSmall ? this.uint32(value) : super.uint64(value);
+  }
+
+  override int64(value: Parameters<Writer['int64']>[0]): Writer {
+    return this.uint64(value);
+  }
+}
+
 /** Bytes that are being collected. `MessageType.write` adds to them. */
 export class MessageBuffer {
-  #writer = new Writer();
+  #writer: Writer = new NumberWriter();
 
   /** Bytes written since the buffer was last emptied. */
   get length(): number {
@@ -68,7 +80,7 @@ export class MessageBuffer {
   }
 
   #empty(): void {
-    if (this.#writer.buf.length > KEPT_BYTES_MAX) this.#writer = new Writer();
+    if (this.#writer.buf.length > KEPT_BYTES_MAX) this.#writer = new NumberWriter();
     else this.#writer.reset();
   }
 }

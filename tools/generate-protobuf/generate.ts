@@ -1,7 +1,7 @@
 /**
  * Generates `generated/NAME.js` and its types beside each `NAME.proto` in {@link ENTRY_FILES}.
  *
- * It calls protobufjs's code generator directly. The modules that `pbjs` makes with it expose
+ * The code uses protobufjs's reader and writer directly. The modules that `pbjs` makes expose
  * `Long`, skip known fields of the wrong wire type, and share a process-wide depth limit.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -48,6 +48,11 @@ export function enumLiterals({ values, valuesById }: Enum): readonly string[] {
   });
 }
 
+/** Source code that applies `convert` to a field's value, or to each one of a list. */
+export function converted(field: Field, value: string, convert: (value: string) => string): string {
+  return field.repeated ? `${value}.map((item) => ${convert('item')})` : convert(value);
+}
+
 function representationOf(field: Field): Representation {
   const { type, resolvedType } = field;
   if (field.map) throw new Error(`${field.fullName}: maps are not supported`);
