@@ -18,9 +18,7 @@ const HOLD_MS = 5_000;
 /** Whether a request has exceeded either threshold. */
 export function isSlow(trace: RequestTrace, thresholds: SlowThresholds = {}): boolean {
   const { applyMs = 100, requestMs = 300 } = thresholds;
-  if (trace.isOpenEnded || trace.durationMs <= Math.min(applyMs, requestMs)) return false;
-  const { applyMs: apply = 0, readIndexMs = 0, readMs = 0 } = trace.stages();
-  return apply + readIndexMs + readMs > applyMs || trace.durationMs > requestMs;
+  return !trace.isOpenEnded && (trace.workMs > applyMs || trace.durationMs > requestMs);
 }
 
 /** The fields of a request's line. */

@@ -15,6 +15,8 @@ type Stage =
   | ('admission' | 'election' | 'consensus' | 'apply')
   | ('readIndex' | 'read');
 
+const WORK_STAGES: ReadonlySet<Stage> = new Set(['apply', 'readIndex', 'read']);
+
 /** The sender of a request. */
 export interface Client {
   readonly address: string;
@@ -55,6 +57,8 @@ export class RequestTrace {
   /** The call may wait as long as it likes, as for a lock, so it is never slow. */
   isOpenEnded = false;
   durationMs = 0;
+  /** The part of that in the stages `apply`, `readIndex` and `read`. */
+  workMs = 0;
   readonly client: Client;
   readonly method: string;
   readonly #sink: TraceSink;
@@ -84,6 +88,7 @@ export class RequestTrace {
     if (ms > 0) {
       this.#lap = { stage: this.#stage, ms, before: this.#lap };
       this.durationMs += ms;
+      if (WORK_STAGES.has(this.#stage)) this.workMs += ms;
       this.#sinceMs += ms;
     }
     this.#stage = stage;
