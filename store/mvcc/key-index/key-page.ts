@@ -2,7 +2,8 @@
  * Some neighbouring keys of the index, in order. Their common prefix is stored once, the rest of
  * each lies in one byte array, and each has an entry of 64 bytes in another. No key is an object.
  */
-import { EMPTY_BYTES } from '../../../base/encoding/bytes';
+import { bytePool } from '../../../base/encoding/byte-pool';
+import { copyRange, EMPTY_BYTES } from '../../../base/encoding/bytes';
 
 /** The fields of an entry in `numbers`. The first is 0 for a deleted key that still has history. */
 export const MAIN = 0;
@@ -24,6 +25,8 @@ export const ENTRY_WORDS = 16;
 const GROWTH_ENTRIES = 32;
 /** What the heap needs for a page and its arrays. */
 const OVERHEAD_BYTES = 700;
+
+const keyPool = bytePool();
 
 /** The content of a page. */
 export interface PageImage {
@@ -109,13 +112,13 @@ export class KeyPage {
     return at < 0 ? ~at : at;
   }
 
-  /** A copy of a key, from Node's buffer pool. */
+  /** A copy of a key, in pooled memory (R94). */
   keyAt(at: number): Uint8Array {
     const suffixes = this.#suffixes;
     const start = this.#startOf(at);
     const end = this.#startOf(at + 1);
     let to = this.#prefix.length;
-    const key = Buffer.allocUnsafe(to + end - start);
+    const key = keyPool(to + end - start);
     key.set(this.#prefix);
     for (let from = start; from < end; from++) key[to++] = suffixes[from] as number;
     return key;
@@ -139,7 +142,7 @@ export class KeyPage {
     const end = this.suffixBytes;
     this.#makeRoom(end + length);
     this.#suffixes.copyWithin(start + length, start, end);
-    this.#suffixes.set(key.subarray(this.#prefix.length), start);
+    copyRange(key, this.#prefix.length, key.length, this.#suffixes, start);
     const { words } = this;
     const first = at * ENTRY_WORDS;
     words.copyWithin(first + ENTRY_WORDS, first, this.length * ENTRY_WORDS);
