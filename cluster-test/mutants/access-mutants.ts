@@ -21,8 +21,8 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'store/replica/proposals/pending-proposals.ts',
-        old: `{ writeId, ...(caller && { caller }) }`,
-        new: `{ writeId }`,
+        old: `this.submit(body, { writeId, caller }, demand)`,
+        new: `this.submit(body, writeId ? { writeId } : { caller }, demand)`,
       },
     ],
     killers: [test('store/wire/access/access')],

@@ -87,7 +87,7 @@ export type CommandBody =
 /** The client behind a command. */
 export interface CommandOrigin {
   /** The user to authorize (S51). Absent for members and native clients. */
-  readonly caller?: Caller;
+  readonly caller?: Caller | undefined;
   /** Present if the client may repeat the write (S54). */
   readonly writeId?: WriteId | undefined;
 }

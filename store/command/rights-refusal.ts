@@ -17,7 +17,7 @@ import type { StoreError } from '../errors';
 import type { Operation, Txn } from '../kv';
 import type { CommandBody } from './command';
 
-type AskedCommand = CommandBody & { readonly caller?: Caller };
+type AskedCommand = CommandBody & { readonly caller?: Caller | undefined };
 type Put = Extract<Operation, { readonly kind: 'put' }>;
 /** The keys attached to a lease. */
 type KeysOfLease = (leaseId: string) => readonly Uint8Array[];

@@ -59,6 +59,10 @@ export function leaseNotFound(leaseId: string): StoreError {
   return storeError('STORE_LEASE_NOT_FOUND', `Lease ${leaseId} not found`);
 }
 
+function needsKey({ ignoreValue, ignoreLease }: Put): boolean {
+  return ignoreValue === true || ignoreLease === true;
+}
+
 class Evaluation {
   readonly #source: TxnSource;
   /** The revision of the changes. */
@@ -97,7 +101,11 @@ class Evaluation {
     }
     const results: OperationResult[] = [];
     for (const operation of succeeded ? txn.success : txn.failure) {
-      const outcome = yield* this.#operation(operation);
+      // A generator allocates hundreds of bytes, and most puts read nothing.
+      const outcome =
+        operation.kind === 'put' && !needsKey(operation) && !operation.withPrevious
+          ? this.#put(operation, undefined)
+          : yield* this.#operation(operation);
       if ('code' in outcome) return outcome;
       results.push(outcome);
     }
@@ -111,7 +119,7 @@ class Evaluation {
       case 'txn':
         return this.#txn(operation.txn);
       case 'put':
-        return this.#put(operation);
+        return this.#readAndPut(operation);
       case 'deleteRange':
         return this.#delete(operation);
       case 'range':
@@ -129,20 +137,21 @@ class Evaluation {
   }
 
   /** No other operation of the transaction changes the key (S21), so the prior state decides. */
-  *#put(put: Put): Steps<OperationResult | StoreError> {
+  *#readAndPut(put: Put): Steps<OperationResult | StoreError> {
     const source = this.#source;
+    return this.#put(put, yield* source.get(put.key, source.revision, !put.withPrevious));
+  }
+
+  #put(put: Put, found: KeyValue | undefined): OperationResult | StoreError {
     const { key, leaseId, withPrevious } = put;
-    const needsKey = put.ignoreValue === true || put.ignoreLease === true;
-    const found =
-      needsKey || withPrevious ? yield* source.get(key, source.revision, !withPrevious) : undefined;
-    if (needsKey && found === undefined) {
+    if (needsKey(put) && found === undefined) {
       return storeError(
         'STORE_KEY_NOT_FOUND',
         `Key "${plainKey(key)}" not found: ignoreValue and ignoreLease require ` +
           'an existing key',
       );
     }
-    if (leaseId !== NO_ID && !source.hasLease(leaseId)) return leaseNotFound(leaseId);
+    if (leaseId !== NO_ID && !this.#source.hasLease(leaseId)) return leaseNotFound(leaseId);
     this.#changes.list.push(put);
     return { kind: 'put', previous: withPrevious && this.#fits(found) ? found : undefined };
   }

@@ -58,8 +58,9 @@ export class PendingProposals extends ProposalTracker<CommandResult> {
     // For unknown clients the kind is the flow, so that a grant or a compaction passes their puts.
     const flow = attempt.connection ?? writeId?.sessionId ?? body.kind;
     const demand = { flow, timeoutMs, trace };
-    if (writeId === undefined) return this.submit(body, caller && { caller }, demand);
-    return this.submit(body, { writeId, ...(caller && { caller }) }, demand).then((result) =>
+    const applied = this.submit(body, { writeId, caller }, demand);
+    if (writeId === undefined) return applied;
+    return applied.then((result) =>
       result.kind === 'repeat'
         ? checked(originalResult(body, result.outcome, following(state)))
         : result,
