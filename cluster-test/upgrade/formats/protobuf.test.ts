@@ -156,6 +156,7 @@ t.test('malformed input is a RangeError that names the fault (R93)', (t) => {
     ['etcdserverpb.AuthRoleAddRequest', '0a 01 ff', /not valid/],
     ['etcdserverpb.TxnRequest', '0a 05 08 01', /Compare: index out of range/],
     ['etcdserverpb.TxnRequest', '0a 02 1a 02 0a 00', /Compare: index out of range/],
+    ['etcdserverpb.TxnRequest', '0a 02 20 80 01', /Compare: index out of range/],
     ['etcdserverpb.WatchCreateRequest', '2a 01 80 01', /out of range/],
     ['command', '0a 00 c202 02 08 00', /alarm_kind is missing/],
     ['command', '2a 00', /request_id is missing/],
