@@ -24,6 +24,8 @@ export async function kill(
 ): Promise<Toll> {
   const workshop = new Workshop(process.cwd(), mutants);
   try {
+    const stale = workshop.findStaleUses(mutants);
+    if (stale.length > 0) throw new Error(`Change the mutants with the code:\n${stale.join('\n')}`);
     const sound = workshop.build();
     const killers = new Map<string, Killer>();
     for (const each of mutants.flatMap((mutant) => mutant.killers)) killers.set(nameOf(each), each);

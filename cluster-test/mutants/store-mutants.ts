@@ -12,7 +12,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
         old: `    const stall = faults('applyBeforeBatch');`,
         new:
           `    const ahead = this.#engine.batch();\n` +
-          `    putApplied(new RecordWriter(), ahead, batch.position.applied);\n` +
+          `    putApplied(new RecordWriter(), ahead, batch.applied);\n` +
           `    yield () => ahead.write({ sync: false });\n` +
           `    const stall = faults('applyBeforeBatch');`,
       },
@@ -107,7 +107,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
       {
         file: 'store/state/snapshot/state-export.ts',
         old: `        this.#pieces.add(record);`,
-        new: `        if (record.key[0] !== NAMESPACE.lease) this.#pieces.add(record);`,
+        new: `        if (record.key[0] !== 0x50) this.#pieces.add(record);`,
       },
     ],
     killers: [test('store/state/snapshot/snapshot')],

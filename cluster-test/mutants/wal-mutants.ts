@@ -90,8 +90,8 @@ export const WAL_MUTANTS: readonly Mutant[] = [
           `      const hardState = decodeHardState((records[0] as ScannedRecord).payload);\n` +
           `      const { index: lastIndex, term: lastTerm } = last;\n` +
           `      const seal: Seal = {\n        batch: number,\n` +
-          `        recordCount: records.length,\n        firstIndex: first.index as Index,\n` +
-          `        lastIndex: lastIndex as Index,\n        lastTerm: lastTerm as Term,\n` +
+          `        recordCount: records.length,\n        firstIndex: first.index,\n` +
+          `        lastIndex,\n        lastTerm,\n` +
           `        hardState,\n      };\n` +
           `      const batch = { start: start.at, chainBefore: start.chain, records, seal };\n` +
           `      return { batch, end: alignSector(at), chain };\n    }`,

@@ -14,6 +14,7 @@ import {
 import { extname, join } from 'node:path';
 import * as ts from 'typescript';
 import { patched, type Mutant } from './mutant';
+import { StaleUses } from './stale-uses';
 
 /** Creates and removes the copies, under `.cache/`. */
 export class Workshop {
@@ -34,6 +35,14 @@ export class Workshop {
     for (const { file } of mutants.flatMap(({ patches }) => patches)) {
       this.#sources.set(file, read(file));
     }
+  }
+
+  /** Describes each use, in the patches, of something that the code no longer has. */
+  findStaleUses(mutants: readonly Mutant[]): readonly string[] {
+    const uses = new StaleUses(this.#root, this.#options);
+    return mutants.flatMap((mutant) =>
+      uses.find(this.#patch(mutant)).map((message) => `${mutant.name}: ${message}`),
+    );
   }
 
   /** Copies the unmodified build, and returns the copy's path. */
@@ -57,11 +66,7 @@ export class Workshop {
 
   /** Makes a copy with the mutant's patches; throws if one does not apply. */
   break(mutant: Mutant): string {
-    const texts = new Map<string, string>();
-    for (const patch of mutant.patches) {
-      const before = texts.get(patch.file) ?? this.#sources.get(patch.file) ?? '';
-      texts.set(patch.file, patched(before, patch));
-    }
+    const texts = this.#patch(mutant);
     const place = join(this.#place, `${++this.#made}`);
     linkAll(join(this.#place, 'whole'), place);
     for (const [path, text] of texts) this.#compile(text, path, place);
@@ -76,6 +81,15 @@ export class Workshop {
   /** Removes everything. */
   close(): void {
     rmSync(this.#place, { recursive: true, force: true });
+  }
+
+  #patch({ patches }: Mutant): ReadonlyMap<string, string> {
+    const texts = new Map<string, string>();
+    for (const patch of patches) {
+      const before = texts.get(patch.file) ?? this.#sources.get(patch.file) ?? '';
+      texts.set(patch.file, patched(before, patch));
+    }
+    return texts;
   }
 
   #compile(text: string, path: string, place: string): void {
