@@ -31,7 +31,8 @@ export interface SizedTables {
 
 /** A lease's record and timers. A follower counts the timers too, since it may lead at any time. */
 const LEASE_BYTES = 160 + 150;
-const SESSION_BYTES = 720;
+/** With the array for the copy of its record, but not that copy's bytes. */
+const SESSION_BYTES = 920;
 /** The outcome of a lease's grant. Others take two thirds of this. */
 const OUTCOME_BYTES = 152;
 const MEMBER_BYTES = 400;
@@ -48,6 +49,7 @@ export function measureTables(tables: SizedTables): TableSizes {
   const memoryBytes =
     LEASE_BYTES * leases.size +
     SESSION_BYTES * sessions.size +
+    sessions.recordBytes +
     OUTCOME_BYTES * sessions.outcomes +
     MEMBER_BYTES * (members.members.size + members.removed.size) +
     ALARM_BYTES * alarms.length +

@@ -39,6 +39,7 @@ export class OpenExports {
   open(content: ExportContent): StateExport {
     const source = this.#options;
     const { clusterId, index, views, published } = source;
+    const tables = this.#iterateTables(content);
     const view = views.acquire(content === 'retained' ? 'retained' : 'compact');
     const applied = { ...source.applied(), stateHash: source.applied().stateHash.slice() };
     if (content === 'backup') subtractHash128(applied.stateHash, published.sessionsHash);
@@ -47,7 +48,6 @@ export class OpenExports {
     const meta = exportMetaOf({ ...start, clusterId, applied, keys });
     const onClosed = (): void => void this.#open.delete(each);
     const keysHash = published.keysHash.slice();
-    const tables = this.#iterateTables(content);
     const each = new StateExport({ source, view, tables, meta, keysHash, onClosed });
     each.estimatedBytes = index.liveBytes + index.history.bytesFrom(view.pinnedRevision);
     this.#open.set(each, READERS[content]);
