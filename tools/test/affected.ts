@@ -34,6 +34,7 @@ export const HIDDEN_USES: Readonly<Record<string, readonly string[]>> = {
   'cluster-test/upgrade/samples/sample-project.ts': PACKAGE,
   'cluster-test/upgrade/frozen/program/main.ts': EXPORTS,
   'cluster-test/fault-injection/power/worker.ts': EXPORTS,
+  'cluster-test/end-to-end/raft-library/worker.ts': ['runtime/raft-entry.ts'],
   'tools/generate-reference/reference.long.test.ts': [...PACKAGE, 'docs/reference'],
 };
 
