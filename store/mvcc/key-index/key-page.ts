@@ -141,12 +141,15 @@ export class KeyPage {
     const start = this.#startOf(at);
     const end = this.suffixBytes;
     this.#makeRoom(end + length);
-    this.#suffixes.copyWithin(start + length, start, end);
-    copyRange(key, this.#prefix.length, key.length, this.#suffixes, start);
     const { words } = this;
     const first = at * ENTRY_WORDS;
-    words.copyWithin(first + ENTRY_WORDS, first, this.length * ENTRY_WORDS);
-    words.fill(0, first, first + ENTRY_WORDS);
+    // The room after the last entry holds zeros.
+    if (at < this.length) {
+      this.#suffixes.copyWithin(start + length, start, end);
+      words.copyWithin(first + ENTRY_WORDS, first, this.length * ENTRY_WORDS);
+      words.fill(0, first, first + ENTRY_WORDS);
+    }
+    copyRange(key, this.#prefix.length, key.length, this.#suffixes, start);
     words[first + SUFFIX_END] = start;
     this.length += 1;
     for (let word = first + SUFFIX_END; word < this.length * ENTRY_WORDS; word += ENTRY_WORDS) {

@@ -43,8 +43,8 @@ export class PageList {
     // Every page between two others shares with the key what both of those share with it.
     let sharedLow = 0;
     let sharedHigh = 0;
-    while (high - low > 1) {
-      const middle = (low + high) >>> 1;
+    // The last page comes first, since keys that are written in order all belong there.
+    for (let middle = high - 1; high - low > 1; middle = (low + high) >>> 1) {
       const bound = (pages[middle] as KeyPage).low;
       const shared = sharedLength(key, bound, Math.min(sharedLow, sharedHigh));
       const isAtOrAbove =
