@@ -118,6 +118,55 @@ t.test('rounds grow while they leave at once, and shrink when they have to wait'
   t.equal(sizes.length, 9, 'a stream that has left gets no turn');
 });
 
+t.test('a round keeps its size while the connection has nothing to send', async (t) => {
+  let roomBytes = MIB;
+  const turns = new SendTurns({ roomBytes: () => roomBytes, writtenBytes: () => 0 });
+  const responseOf = (kib: number) => {
+    const pieces: number[] = [];
+    const sender = {
+      pieces,
+      queuedBytes: kib * KIB,
+      send: (bytesMax: number): number => {
+        const bytes = Math.min(bytesMax, sender.queuedBytes);
+        sender.queuedBytes -= bytes;
+        pieces.push(bytes / KIB);
+        return bytes;
+      },
+    };
+    return sender;
+  };
+  const piecesOf = async (kib: number): Promise<number[]> => {
+    const sender = responseOf(kib);
+    for (let count = 0; sender.queuedBytes > 0; count++) {
+      turns.ask(sender);
+      await turnUntil(() => sender.pieces.length > count);
+      turns.sent(sender);
+    }
+    turns.leave(sender);
+    for (let i = 0; i < 9; i++) await nextTurn();
+    return sender.pieces;
+  };
+  for (let i = 0; i < 10; i++) await piecesOf(40);
+  t.same(await piecesOf(200), [64, 128, 8], 'small responses have not made it grow');
+  t.same(await piecesOf(250), [250]);
+  t.same(await piecesOf(250), [250]);
+  const small = { queuedBytes: 1, send: mock.fn<(bytesMax: number) => number>(() => 1) };
+  turns.ask(small);
+  t.same(small.send.mock.calls[0]?.arguments, [16 * KIB], 'a response that fits begins no round');
+  turns.leave(small);
+  roomBytes = 0;
+  const [first, second, third] = [responseOf(250), responseOf(250), responseOf(250)];
+  turns.ask(first);
+  t.same(first.pieces, [16], 'no round begins without room');
+  roomBytes = MIB;
+  turns.leave(responseOf(0));
+  turns.ask(second);
+  t.same(second.pieces, [], 'or beside a stream that sends');
+  turns.leave(first);
+  turns.ask(third);
+  t.same(second.pieces, [], 'or beside one that waits');
+});
+
 t.test('a queue yields its bytes in order, however they are cut', (t) => {
   const pieces = fc.array(fc.uint8Array({ minLength: 1 }));
   const property = fc.property(pieces, fc.integer({ min: 1, max: 30 }), (given, bytesMax) => {

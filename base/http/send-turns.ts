@@ -48,6 +48,8 @@ export class SendTurns {
   #age = PROMPT_TURNS;
   #ageTimer: NodeJS.Immediate | undefined;
   #isWaking = false;
+  /** Whether the last stream that had something to send has left. */
+  #isIdle = false;
 
   constructor(outlet: Outlet) {
     this.#outlet = outlet;
@@ -55,6 +57,12 @@ export class SendTurns {
 
   /** Calls `sender.send` once, now or in the next round. */
   ask(sender: Sender): void {
+    // Idle turns say nothing about the link, so the round keeps its size. Otherwise every response
+    // of a few rounds would start over with small pieces, each of which takes turns of its own.
+    if (this.#isIdle && sender.queuedBytes > this.#leftBytes && this.#outlet.roomBytes() > 0) {
+      this.#beginRound(this.#roundBytes);
+    }
+    this.#isIdle = false;
     if (this.#line.size === 0 && this.#leftBytes > 0) {
       this.#serve(sender, this.#leftBytes);
       return;
@@ -72,6 +80,7 @@ export class SendTurns {
   leave(sender: Sender): void {
     this.#writing.delete(sender);
     this.#line.delete(sender);
+    this.#isIdle = this.#writing.size === 0 && this.#line.size === 0;
   }
 
   /** Call it whenever the connection may have room again. */
@@ -108,8 +117,7 @@ export class SendTurns {
     });
   }
 
-  #beginRound(): void {
-    const bytes = this.#age < PROMPT_TURNS ? 2 * this.#roundBytes : this.#roundBytes / 2;
+  #beginRound(bytes = this.#roundBytes * (this.#age < PROMPT_TURNS ? 2 : 1 / 2)): void {
     this.#roundBytes = Math.min(Math.max(bytes, ROUND_BYTES_MIN), ROUND_BYTES_MAX);
     this.#leftBytes = this.#roundBytes;
     this.#round += 1;
