@@ -62,7 +62,7 @@ function commandBlocks(command: Command, level: string, listed: Listed): string[
       described.map((each) => [code(each.name()), fromHelp(help.argumentDescription(each))]),
     ),
     ...flagBlocks(command, listed),
-    foreign === undefined ? '' : `[The guide](${foreign.guide}) says what the flags do.`,
+    foreign === undefined ? '' : `[The guide](${foreign.guide}) shows how to use it.`,
     preformatted(foreign?.help ?? closingHelp(command)),
     ...subcommands.flatMap((each) => commandBlocks(each, `${level}#`, listed)),
   ];
