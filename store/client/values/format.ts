@@ -16,6 +16,7 @@ import { asBuffer } from '../buffers';
 import { BYTES, toBytes } from '../keys';
 import type { SchemaIssue, ValueCodec, ValueEntry, ValueSchema, ValuesOptions } from './contract';
 import { copyValue } from './copy-value';
+import type { RoundedIntegers } from './rounded-integers';
 
 const REJECTS_OUTPUT = 'the schema rejects its own output, as stored: ';
 const CHANGED =
@@ -77,9 +78,24 @@ export class ValueFormat<Value> {
     }
   }
 
-  /** Rejects with `STORE_INVALID`. */
-  async decode(path: string, bytes: Uint8Array): Promise<Value> {
+  /** Like `encode`, for a value that may come from reads which have rounded integers. */
+  encodeAfter(rounded: RoundedIntegers, path: string, input: unknown): Promise<Uint8Array> {
+    const encoding = this.encode(path, input);
+    if (rounded.isEmpty || this.#options.codec !== undefined) return encoding;
+    return encoding.then((bytes) => {
+      try {
+        rounded.check(bytes);
+        return bytes;
+      } catch (cause) {
+        throw invalid(`The value for "${path}" cannot be stored`, path, cause);
+      }
+    });
+  }
+
+  /** Rejects with `STORE_INVALID`. Adds to `rounded` what the default codec cannot hold. */
+  async decode(path: string, bytes: Uint8Array, rounded?: RoundedIntegers): Promise<Value> {
     try {
+      if (this.#options.codec === undefined) rounded?.add(bytes);
       return (await this.#validateDecoded(this.#codec.decode(asBuffer(bytes)))).value;
     } catch (cause) {
       throw invalid(`The stored value of "${path}" is invalid`, path, cause);

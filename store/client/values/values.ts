@@ -22,6 +22,7 @@ import {
 import type { Attempt } from './attempt';
 import { liveValues, watchValues, type Source } from './feeds';
 import { isThenable, TEXT, ValueFormat } from './format';
+import { RoundedIntegers } from './rounded-integers';
 import type { Transactions, Work } from './transactions';
 import type {
   EntryQuery,
@@ -171,10 +172,11 @@ export class Values<Value, Input = Value> {
     const { keepTtl = expiry.ttlSeconds === undefined && expiry.leaseId === undefined } = expiry;
     const work: Work<Value | undefined> = async (attempt, invoke) => {
       const current = await attempt.get(path);
-      const value = current && (await format.decode(path, current));
+      const rounded = new RoundedIntegers();
+      const value = current && (await format.decode(path, current, rounded));
       const write = (next: unknown): void => {
         if (next === undefined && current !== undefined) throw new TypeError(NO_RESULT);
-        const bytes = next === undefined ? undefined : format.encode(path, next);
+        const bytes = next === undefined ? undefined : format.encodeAfter(rounded, path, next);
         attempt.write(path, bytes, { ...expiry, keepTtl });
       };
       await invoke(() => {
@@ -257,17 +259,18 @@ export async function transact<T>(
     if (found?.host === host) return found.format as ValueFormat<Value>;
     throw new TypeError('transaction: "view" must come from values() of the same client');
   };
-  const transactionOf = (attempt: Attempt): Transaction => ({
-    get: async (view, key) => readCopy(attempt, formatOf(view), formatOf(view).pathOf('get', key)),
+  const transactionOf = (attempt: Attempt, rounded: RoundedIntegers): Transaction => ({
+    get: async (view, key) =>
+      readCopy(attempt, formatOf(view), formatOf(view).pathOf('get', key), rounded),
     set: (view, key, value, given = {}) => {
       const expiry = toExpiry('set', given, EXPIRY_RULES);
       const path = formatOf(view).pathOf('set', key);
-      attempt.write(path, formatOf(view).encode(path, value), expiry);
+      attempt.write(path, formatOf(view).encodeAfter(rounded, path, value), expiry);
     },
     delete: (view, key) => attempt.write(formatOf(view).pathOf('delete', key), undefined),
   });
   return host.transactions.run(toAttemptOptions(options), (attempt, invoke) =>
-    invoke(() => work(transactionOf(attempt))),
+    invoke(() => work(transactionOf(attempt, new RoundedIntegers()))),
   );
 }
 
@@ -285,7 +288,8 @@ async function readCopy<Value>(
   attempt: Attempt,
   format: ValueFormat<Value>,
   path: string,
+  rounded?: RoundedIntegers,
 ): Promise<Value | undefined> {
   const stored = await attempt.get(path);
-  return stored && format.decode(path, Buffer.from(stored));
+  return stored && format.decode(path, Buffer.from(stored), rounded);
 }
