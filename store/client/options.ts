@@ -68,7 +68,7 @@ export interface IterateOptions extends ReadOptions, OrderOptions {
 }
 
 /** A revision, a count or a number of seconds. */
-export const INTEGER: Rule = { expected: 'an integer', accepts: Number.isSafeInteger };
+export const INTEGER: Rule = { expected: 'an integer below 2^53', accepts: Number.isSafeInteger };
 
 /** The id of a lease or a member. */
 export const ID: Rule = {

@@ -6,7 +6,7 @@ import { STORE_LIMITS } from '../limits';
 /** The error for a malformed lease ID; undefined if it is valid. */
 export function checkLeaseId(leaseId: string): StoreError | undefined {
   if (isHexId(leaseId)) return undefined;
-  const message = 'Invalid lease ID: expected 16 hex digits, got';
+  const message = 'Invalid lease ID: expected 16 lowercase hex digits, got';
   return storeError('STORE_INVALID', `${message} ${JSON.stringify(leaseId)}`);
 }
 

@@ -229,7 +229,7 @@ function checkOperation(
 }
 
 function notALease(leaseId: unknown): StoreError {
-  const message = `Invalid lease ID: expected 16 hex digits, got "${String(leaseId)}"`;
+  const message = `Invalid lease ID: expected 16 lowercase hex digits, got "${String(leaseId)}"`;
   return storeError('STORE_INVALID', message);
 }
 

@@ -73,8 +73,9 @@ export function rejectOtherData(flags: BootstrapFlags, walDir: string | undefine
   }
   if (['cluster.json', 'member.json'].some((file) => existsSync(join(dataDir, file)))) {
     throw new CommandError(
-      `${dataDir} belongs to keelson up, serve or replica. Use that command, or another ` +
-        '--data-dir. To restore a snapshot for keelson etcd, give the restore --name.',
+      `${dataDir} belongs to keelson up, serve, replica or openStore, or is the folder "keelson" ` +
+        'inside a data directory. Pass another --data-dir. To restore a snapshot for keelson ' +
+        'etcd, give the restore --name.',
     );
   }
 }
