@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import * as ts from 'typescript';
 
-/** Unknown names, properties and exports, wrong counts of arguments, and calls of a non-function. */
+/** Unknown names, properties and exports, wrong counts of arguments, and impossible calls. */
 const STALE_CODES = new Set([2304, 2552, 2339, 2551, 2305, 2724, 2307, 2554, 2349]);
 
 /** Checks the types of patched files. Other errors, such as an unused variable, are expected. */

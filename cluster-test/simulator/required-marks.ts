@@ -12,6 +12,7 @@ const ONE_WRITE = 'the log writes one batch at a time; raft/core/scripts.test.ts
 const TABLE_FIRST = 'the transport drops them before; raft/node/messages.test.ts reaches it';
 const NOT_FORWARDED = 'the operator asks the leader; raft/test-support forwards changes';
 const RARE_WATCH = 'tests of the store reach it; no long run has been seen to';
+const NO_GAP = 'the simulated engine keeps a prefix (S3); store/state/recovery.test.ts makes a gap';
 const OLD_LEADER =
   'what it says rarely gets into a later term; store/replica/leases/lease-checkpoints.test.ts reaches it';
 
@@ -33,6 +34,7 @@ export const NOT_REQUIRED: Readonly<Partial<Record<MarkName, string>>> = {
   // Configuration changes; the store.
   'forwarded configuration change became an empty entry': NOT_FORWARDED,
   'compacted notice delayed': RARE_WATCH,
+  'engine gap found at open': NO_GAP,
   'old leader revoke ignored': OLD_LEADER,
   'progress refused': RARE_WATCH,
   'quota raised and cleared': NO_SUCH_LOAD,
