@@ -82,7 +82,7 @@ t.test("the larger an API server's heap, the less it may grow", async (t) => {
 t.test('a server optimizes a function after few calls, unless a flag says when', async (t) => {
   const isOptimized = async (tune: string, ...flags: string[]): Promise<boolean> => {
     const program = `${tune}; function handle(a) { return a.b + 1; }
-      Array.from({ length: 100 }, () => ({ b: 1 })).forEach(handle);`;
+      Array.from({ length: 300 }, () => ({ b: 1 })).forEach(handle);`;
     const args = ['--trace-opt', ...flags];
     const all = [...args, '-e', `process.execArgv = ${JSON.stringify(args)}; ${program}`];
     const { stdout } = await promisify(execFile)(process.execPath, all, { env: {} });

@@ -124,14 +124,14 @@ export function fitYoungToHeap(): void {
 }
 
 /**
- * Has V8's first optimizing compiler take a function after 30 calls, in a server that has started.
+ * Has V8's first optimizing compiler take a function after 150 calls, in a server that has started.
  * By default it waits for 500 calls without a new type, and most of a write's code runs only once
  * for each write. The first thousand writes then take a tenth to a third more CPU time.
  */
 export function optimizeEarly(): void {
   if (!HAS_KNOWN_FLAGS || /invocation/.test(givenFlags())) return;
-  setFlagsFromString('--invocation-count-for-maglev=30');
-  setFlagsFromString('--minimum-invocations-after-ic-update=20');
+  setFlagsFromString('--invocation-count-for-maglev=150');
+  setFlagsFromString('--minimum-invocations-after-ic-update=100');
 }
 
 function mayLimitOld(): boolean {
