@@ -165,5 +165,12 @@ t.test('sections overlap only after the TTL, and if the first holder is told (S4
   t.strictSame([ended('unknown', true), ended('unknown', false)], [[], []]);
   t.strictSame(ended('none', true, 100), [], 'it may have expired');
   t.strictSame(ended('acknowledged', false, 110), [], 'the store may not have responded');
+  const late = (isUnconfirmed: boolean, settledMs: number): string[] =>
+    rules({
+      keptUntilMs: 200,
+      call: { settledMs, isRejected: true, isUnconfirmed, deletion: 'none' },
+    });
+  t.strictSame(late(true, 200), [], 'it may have expired before the store could confirm it');
+  t.strictSame([late(true, 199), late(false, 200)], [wrong, wrong]);
   t.end();
 });

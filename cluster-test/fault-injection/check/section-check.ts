@@ -39,7 +39,9 @@ function checkCall(record: SectionRecord, breaches: Breaches): void {
   if (call.deletion === 'acknowledged' && !call.isRejected && call.settledMs < keptUntilMs) {
     breaches.add(rule, `The call of ${client} resolved although ${lock} was deleted`, [record]);
   }
-  if (call.deletion === 'none' && call.isRejected && endMs < keptUntilMs) {
+  // The store confirms the lock after the callback, so a late response can find it expired.
+  const neededUntilMs = call.isUnconfirmed === true ? call.settledMs : endMs;
+  if (call.deletion === 'none' && call.isRejected && neededUntilMs < keptUntilMs) {
     breaches.add(rule, `The call of ${client} rejected although it had ${lock}`, [record]);
   }
 }

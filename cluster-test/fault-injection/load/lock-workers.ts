@@ -96,17 +96,21 @@ async function runSection(
   const waiting = new AbortController();
   const cancel = clock.after(WAIT_MS, () => waiting.abort());
   let isRejected = false;
+  let isUnconfirmed = false;
   try {
     await hold(store, way, { ttlSeconds, signal: waiting.signal }, work);
   } catch (error) {
     if (error !== waiting.signal.reason) ignoreStoreError(error);
     isRejected = true;
+    isUnconfirmed = String(error).includes('the store did not confirm');
   }
   cancel();
   if (section === undefined) return;
   const isTold = section.isTold && (isRejected || !hasCallback);
   const lock = { lock: WAYS[way], isShared: way === 'shared' };
-  const call = isCallChecked && { call: { settledMs: nowMs(), isRejected, deletion } };
+  const call = isCallChecked && {
+    call: { settledMs: nowMs(), isRejected, isUnconfirmed, deletion },
+  };
   notebook.add({ kind: 'section', client, error: '', ...lock, ...section, isTold, ...call });
 }
 
