@@ -36,7 +36,7 @@ async function serve(
 
 /** Requests `chunks`, without reading them yet. `closed` resolves when the server is done. */
 async function request(t: Test, chunks: readonly Uint8Array[]) {
-  const { promise: closed, resolve: onClose } = Promise.withResolvers<void>();
+  const { promise: closed, resolve: onClose }: PromiseWithResolvers<void> = Promise.withResolvers();
   const session = await serve(t, (stream) => {
     stream.respond({ ':status': '200' });
     for (const chunk of chunks) stream.write(chunk);
@@ -74,7 +74,7 @@ t.test('the chunks of a cancelled response are not reused', async (t) => {
 
 t.test('the last chunk of a response to a request with a body is reused', async (t) => {
   const chunk = takeChunk();
-  const { promise: closed, resolve: onClose } = Promise.withResolvers<void>();
+  const { promise: closed, resolve: onClose }: PromiseWithResolvers<void> = Promise.withResolvers();
   const session = await serve(t, (stream) => {
     const onEnd = (): void => {
       stream.respond({ ':status': '200' });

@@ -155,7 +155,9 @@ t.test('a round keeps its size while the connection has nothing to send', async 
   t.same(small.send.mock.calls[0]?.arguments, [16 * KIB], 'a response that fits begins no round');
   turns.leave(small);
   roomBytes = 0;
-  const [first, second, third] = [responseOf(250), responseOf(250), responseOf(250)];
+  const first = responseOf(250);
+  const second = responseOf(250);
+  const third = responseOf(250);
   turns.ask(first);
   t.same(first.pieces, [16], 'no round begins without room');
   roomBytes = MIB;

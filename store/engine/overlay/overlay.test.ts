@@ -233,7 +233,7 @@ t.test('S8 reads and old iterators match a model, and the base holds a prefix', 
     const [start, end] = [anyKey(), anyKey()].sort() as [string, string];
     const open = () => ({
       iterator: engine.iterate({ start: utf8(start), end: utf8(end) }),
-      inRange: expected.filter(([key]) => key! >= start && key! < end),
+      inRange: expected.filter(([key]) => key >= start && key < end),
     });
     waiting.push(open());
     const old = waiting.length > 4 ? waiting.splice(random.below(4), 1) : [];
