@@ -135,11 +135,12 @@ t.test('a round keeps its size while the connection has nothing to send', async 
     };
     return sender;
   };
-  const piecesOf = async (kib: number): Promise<number[]> => {
+  const piecesOf = async (kib: number, turnsToSend = 0): Promise<number[]> => {
     const sender = responseOf(kib);
     for (let count = 0; sender.queuedBytes > 0; count++) {
       turns.ask(sender);
       await turnUntil(() => sender.pieces.length > count);
+      for (let i = 0; i < turnsToSend; i++) await nextTurn();
       turns.sent(sender);
     }
     turns.leave(sender);
@@ -149,7 +150,10 @@ t.test('a round keeps its size while the connection has nothing to send', async 
   for (let i = 0; i < 10; i++) await piecesOf(40);
   t.same(await piecesOf(200), [64, 128, 8], 'small responses have not made it grow');
   t.same(await piecesOf(250), [250]);
-  t.same(await piecesOf(250), [250]);
+  t.same(await piecesOf(250, 9), [250]);
+  t.same(await piecesOf(250, 9), [128, 64, 58], 'it shrinks once the link has become slow');
+  await piecesOf(250);
+  t.same(await piecesOf(250), [250], 'and grows again');
   const small = { queuedBytes: 1, send: mock.fn<(bytesMax: number) => number>(() => 1) };
   turns.ask(small);
   t.same(small.send.mock.calls[0]?.arguments, [16 * KIB], 'a response that fits begins no round');

@@ -50,6 +50,8 @@ export class SendTurns {
   #isWaking = false;
   /** Whether the last stream that had something to send has left. */
   #isIdle = false;
+  /** Whether Node sent the last piece while its round was young. */
+  #wasPrompt = true;
 
   constructor(outlet: Outlet) {
     this.#outlet = outlet;
@@ -57,10 +59,10 @@ export class SendTurns {
 
   /** Calls `sender.send` once, now or in the next round. */
   ask(sender: Sender): void {
-    // Idle turns say nothing about the link, so the round keeps its size. Otherwise every response
+    // Idle turns say nothing about the link, so only the last piece counts. Otherwise a response
     // of a few rounds would start over with small pieces, each of which takes turns of its own.
     if (this.#isIdle && sender.queuedBytes > this.#leftBytes && this.#outlet.roomBytes() > 0) {
-      this.#beginRound(this.#roundBytes);
+      this.#beginRound(this.#wasPrompt ? this.#roundBytes : this.#roundBytes / 2);
     }
     this.#isIdle = false;
     if (this.#line.size === 0 && this.#leftBytes > 0) {
@@ -73,6 +75,7 @@ export class SendTurns {
 
   /** Node has sent the stream's piece. */
   sent(sender: Sender): void {
+    this.#wasPrompt = this.#age < PROMPT_TURNS;
     this.#writing.delete(sender);
   }
 
