@@ -95,7 +95,7 @@ export class ValueFormat<Value> {
   /** Rejects with `STORE_INVALID`. Adds to `rounded` what the default codec cannot hold. */
   async decode(path: string, bytes: Uint8Array, rounded?: RoundedIntegers): Promise<Value> {
     try {
-      if (this.#options.codec === undefined) rounded?.add(bytes);
+      if (this.#options.codec === undefined) rounded?.add(path, bytes);
       return (await this.#validateDecoded(this.#codec.decode(asBuffer(bytes)))).value;
     } catch (cause) {
       throw invalid(`The stored value of "${path}" is invalid`, path, cause);

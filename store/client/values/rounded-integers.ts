@@ -10,42 +10,39 @@ const INTEGER = /^-?\d+$/;
 
 /** The integers that the reads of one update or transaction have rounded. */
 export class RoundedIntegers {
-  /** The stored digits of each number. */
-  readonly #sources = new Map<number, string>();
+  /** By the text of the rounded number, since a schema may turn that into a string. */
+  readonly #stored = new Map<string, { readonly path: string; readonly source: string }>();
 
   get isEmpty(): boolean {
-    return this.#sources.size === 0;
+    return this.#stored.size === 0;
   }
 
-  /** Notes those of a value that was read. */
-  add(json: Uint8Array): void {
-    visitLargeIntegers(json, (value, source) => {
-      if (String(value) !== source) this.#sources.set(value, source);
+  /** Notes those of a value that was read from `path`. */
+  add(path: string, json: Uint8Array): void {
+    const text = asBuffer(json).toString();
+    if (!MANY_DIGITS.test(text)) return;
+    JSON.parse(text, (_, value: unknown, { source = '' }: { source?: string } = {}) => {
+      if (isRounded(value, source)) this.#stored.set(String(value), { path, source });
+      return value;
     });
   }
 
   /** Throws if a value to be written has one of them. */
   check(json: Uint8Array): void {
-    visitLargeIntegers(json, (value) => {
-      const source = this.#sources.get(value);
-      if (source === undefined) return;
+    JSON.parse(asBuffer(json).toString(), (_, value: unknown) => {
+      if (typeof value !== 'number' && typeof value !== 'string') return value;
+      const stored = this.#stored.get(String(value));
+      if (stored === undefined) return value;
       throw new Error(
-        `the stored integer ${source} was read as ${value}, and would be written so. ` +
-          'Pass a codec that keeps large integers',
+        `the stored integer ${stored.source} was read as ${value}, and would be written so. ` +
+          `Give the view that reads "${stored.path}" a codec that keeps large integers`,
       );
     });
   }
 }
 
-function visitLargeIntegers(
-  json: Uint8Array,
-  visit: (value: number, source: string) => void,
-): void {
-  const text = asBuffer(json).toString();
-  if (!MANY_DIGITS.test(text)) return;
-  JSON.parse(text, (_, value: unknown, { source = '' }: { source?: string } = {}) => {
-    const isLarge = typeof value === 'number' && !Number.isSafeInteger(value);
-    if (isLarge && INTEGER.test(source)) visit(value, source);
-    return value;
-  });
+function isRounded(value: unknown, source: string): boolean {
+  if (typeof value !== 'number' || Number.isSafeInteger(value)) return false;
+  // Unlike `String`, this writes no exponent from 1e21 on.
+  return INTEGER.test(source) && value.toLocaleString('en', { useGrouping: false }) !== source;
 }
