@@ -185,7 +185,7 @@ export interface SectionRecord extends Call {
   readonly call?: {
     readonly settledMs: number;
     readonly isRejected: boolean;
-    /** Its error says that the store did not confirm the lock, and not that it was lost. */
+    /** The error says that the store did not confirm the lock, and not that it was lost. */
     readonly isUnconfirmed?: boolean;
     /** Another client had the lock's key deleted before the section ended, or tried to. */
     readonly deletion: 'none' | 'acknowledged' | 'unknown';
